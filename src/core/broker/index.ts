@@ -127,6 +127,7 @@ export { MESSAGE_GONE, type Rejection, type SpaceRequest } from './submissions.t
 export { type QueueOrigin, type QueueOwner } from './operations/queue-terms.ts';
 export {
   type DuplicateId,
+  NO_SENDER,
   type Sender,
   type Submission,
   type SubmitOutcome,

@@ -26,8 +26,11 @@ export interface IntakeSource<T extends IntakeMessage = IntakeMessage> {
   readonly waiting: T[];
   /** These messages are committed. */
   stored(messages: readonly T[]): void;
-  /** All earlier messages are committed, but this one can't be stored now. Repeated while that lasts. */
-  blocked(message: T, obstacle: IntakeObstacle): void;
+  /**
+   * All earlier messages are committed, but this one can't be stored now. Repeated after each vain attempt. Returns the time of
+   * the next attempt at the latest, on this process's clock.
+   */
+  blocked(message: T, obstacle: IntakeObstacle): number;
   /** Another source has taken its position key. It must empty `waiting`, and add nothing more. */
   replaced?(): void;
 }

@@ -1,5 +1,5 @@
 /**
- * The gate for whatever needs space in a queue: sends and commits of all protocols, and delayed messages that are due.
+ * The gate for whatever needs space in a queue: sends and commits of all protocols, what forwards bring, and due delayed messages.
  * A sender asks before it proposes, so that a refused attempt writes nothing. Then it refuses, or waits here with its
  * first message. The broker checks again when it applies the entry, because others may have taken the space meanwhile.
  */
@@ -78,8 +78,8 @@ export class SpaceGate {
   }
 
   /**
-   * `address`: that of the full queue; null for a disk, and if no message waits yet. `until`: when it gives up, on this
-   * process's clock. A further call changes these, and the waiter keeps its place.
+   * `address`: that of the full queue; null for a disk, if no message waits yet, and for a forward, which reports its own wait.
+   * `until`: when it gives up, on this process's clock. A further call changes these, and the waiter keeps its place.
    */
   wait(waiter: Waiter, address: string | null, until = Infinity): void {
     const { clock } = this.#deps;

@@ -1,7 +1,7 @@
 /**
  * Implements `Intake`. A batch is decided on the state that it will meet, so none of its messages is refused, and the
  * positions in the same entry are true. Other proposals wait for that decision. So all links share one batch at a time,
- * and none is started for messages that can't be stored.
+ * and none is started for messages that can't be stored. Those wait at the gate.
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import {
@@ -19,12 +19,13 @@ import type {
   IntakeObstacle,
   IntakeSource,
   PositionKey,
+  Waiter,
 } from '../connections/index.ts';
 import { batchLimit, BatchTarget, sizeOf } from './messages/batch.ts';
 import { positionOps, readPosition, type PositionNotes } from './sender-positions.ts';
 
-/** The pause after a batch, and the one before blocked messages are checked again. */
-const [PAUSE_MS, RETRY_MS] = [5, 50] as const;
+/** The pause after a batch. */
+const PAUSE_MS = 5;
 /** Batches are this many times smaller while the standby can't keep up. */
 const CONGESTION_FACTOR = 16;
 const QUEUES = queueAddress('');
@@ -49,6 +50,7 @@ export class ForwardIntake implements Intake, BrokerPlugin {
   /** The sources that may have messages, in the order of their turns. */
   readonly #scheduled = new Set<IntakeSource>();
   readonly #owners = new Map<string, IntakeSource>();
+  readonly #waiters = new WeakMap<IntakeSource, Waiter>();
   /** True while a check or a batch is in progress, or will start in a moment. */
   #isBusy = false;
   #cancelTimer: Cancel | null = null;
@@ -84,30 +86,41 @@ export class ForwardIntake implements Intake, BrokerPlugin {
 
   #checkAfter(ms: number): void {
     const { clock } = this.#context;
-    // A new message does not wait for the blocked ones of other links.
-    this.#isBusy = ms !== RETRY_MS;
-    this.#cancelTimer?.();
-    this.#cancelTimer = clock.after(ms, () => {
-      this.#isBusy = true;
-      this.#cancelCheck = turnsOf(clock).start(this.#check());
-    });
+    this.#isBusy = true;
+    this.#cancelTimer = clock.after(ms, () => (this.#cancelCheck = turnsOf(clock).start(this.#check())));
   }
 
   *#check(): SlicedWork<void> {
     const context = this.#context;
     const ready: IntakeSource[] = [];
     for (const source of this.#scheduled) {
-      const [first] = source.waiting;
-      const result = first && new IntakeBatch(context).add(source.sender, first);
-      if (first === undefined) this.#scheduled.delete(source);
-      else if (typeof result === 'string') source.blocked(first, result);
-      else ready.push(source);
+      if (this.#isReady(source)) ready.push(source);
+      else this.#scheduled.delete(source);
       yield;
     }
-    if (this.#scheduled.size === 0) this.#isBusy = false;
-    else if (ready.length === 0) this.#checkAfter(RETRY_MS);
+    if (ready.length === 0) this.#isBusy = false;
     else if (context.isOverloaded() || context.isDraining()) this.#checkAfter(PAUSE_MS);
     else this.#commit(ready);
+  }
+
+  /** Returns true if its first message can be stored now. Otherwise that waits at the gate, unless the source gives it up. */
+  #isReady(source: IntakeSource): boolean {
+    const { spaceGate } = this.#context;
+    const retry = (): void => {
+      if (this.#isReady(source)) this.schedule(source);
+    };
+    const waiter = this.#waiters.get(source) ?? { clientId: null, retry, giveUp: retry };
+    this.#waiters.set(source, waiter);
+    for (let [first] = source.waiting; first !== undefined; [first] = source.waiting) {
+      const obstacle = new IntakeBatch(this.#context).add(source.sender, first);
+      if (obstacle === null) break;
+      const until = source.blocked(first, obstacle);
+      if (source.waiting[0] !== first) continue;
+      spaceGate.wait(waiter, null, until);
+      return false;
+    }
+    spaceGate.leave(waiter);
+    return source.waiting.length > 0;
   }
 
   #commit(sources: readonly IntakeSource[]): void {

@@ -76,7 +76,10 @@ const SOURCES: Readonly<Record<string, (attempt: Attempt) => Promise<void> | voi
     };
     new ForwardReceiver({
       ...{ admission, link: link as never, warn: vi.fn(), onDropped: vi.fn(), pause: vi.fn() },
-      ...{ isDiskFull: () => pipeline.isDiskFull(), isCongested: () => false },
+      context: {
+        ...{ broker: pair.server.broker, spaceGate: connections.spaceGate },
+        ...{ isDiskFull: () => pipeline.isDiskFull(), congestion: () => null },
+      },
       writer: packetWriter({
         level: 5,
         isV31: false,

@@ -25,6 +25,9 @@ export type Sender = Readonly<{
   session?: object;
 }>;
 
+/** For a message of MQTT, which has no duplicate ID. */
+export const NO_SENDER: Sender = { container: '', connection: 0, window: 0 };
+
 /**
  * A message with an ID that is known already is not stored again. `resend`: the message ID of a library that resends
  * after a lost connection. It matches only a message to the same address from another connection of the same container,

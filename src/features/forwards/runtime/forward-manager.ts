@@ -273,8 +273,7 @@ export class ForwardManager implements BrokerPlugin {
           admission,
           warn: (code, text) => warnings.warn(code, `Forward ${name}: ${text}`),
           onDropped: () => void (this.context.traffic.discarded += 1),
-          isDiskFull: () => this.context.isDiskFull(),
-          isCongested: () => this.context.congestion() !== null,
+          context: this.context,
         });
       case 'amqp':
         return amqpLinkOpener({ ...this.deps, context: this.context });

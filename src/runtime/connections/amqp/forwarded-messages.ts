@@ -54,7 +54,7 @@ export class ForwardedMessages implements IntakeSource<Forwarded> {
   readonly #host: LinkHost;
   readonly #settle: Settle;
   #hasRefused = false;
-  #blockedSince: number | null = null;
+  #refuseAt: number | null = null;
 
   constructor(link: IncomingLink, host: LinkHost, key: PositionKey, settle: Settle) {
     this.positionKey = key;
@@ -100,16 +100,16 @@ export class ForwardedMessages implements IntakeSource<Forwarded> {
   }
 
   stored(messages: readonly Forwarded[]): void {
-    this.#blockedSince = null;
+    this.#refuseAt = null;
     this.#free(messages);
     for (const { delivery } of messages) this.#settle(delivery, null);
   }
 
-  blocked({ delivery, content: { address } }: Forwarded, why: IntakeObstacle): void {
+  blocked({ delivery, content: { address } }: Forwarded, why: IntakeObstacle): number {
     const now = this.#host.context.clock.now();
-    this.#blockedSince ??= now;
-    if (why === 'full' && now - this.#blockedSince < FULL_MS) return;
-    this.#blockedSince = null;
+    this.#refuseAt ??= now + FULL_MS;
+    if (why === 'full' && now < this.#refuseAt) return this.#refuseAt;
+    this.#refuseAt = null;
     const messages = this.waiting.splice(0);
     this.#free(messages);
     this.#refuse(
@@ -117,6 +117,7 @@ export class ForwardedMessages implements IntakeSource<Forwarded> {
       why === 'diskFull' ? DISK_FULL : submitRefusal({ type: 'rejected', why, address }),
     );
     for (const later of messages.slice(1)) this.#link.settle(later.delivery, RELEASED);
+    return now;
   }
 
   replaced(): void {

@@ -5,12 +5,12 @@
  */
 import { assert, ownCopy, required, unreachable } from '../../../base/index.ts';
 import {
+  NO_SENDER,
   subscriptionKey,
   wantsRetained,
   type MessageContent,
   type Op,
   type OpOutcome,
-  type Sender,
   type Subscription,
 } from '../../../core/broker/index.ts';
 import {
@@ -49,7 +49,6 @@ const INFREQUENT_MS = 50;
 
 /** Memory for a waiting message in addition to its bytes. */
 const MESSAGE_BYTES = 256;
-const NO_SENDER: Sender = { container: '', connection: 0, window: 0 };
 
 export class MqttHandler implements ProtocolHandler, Waiter {
   readonly #connection: Connection;

@@ -31,7 +31,10 @@ const newestStoredFirst = (): Plant => ({
 
 const fullQueueAccepts = (): Plant => ({
   openedAtDestination: withSources((source) => {
-    source.blocked = () => source.stored(source.waiting.splice(0, 1));
+    source.blocked = () => {
+      source.stored(source.waiting.splice(0, 1));
+      return Infinity;
+    };
   }),
 });
 

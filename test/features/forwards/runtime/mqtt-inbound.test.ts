@@ -1,5 +1,5 @@
 /** Messages that another MQTT broker sends to the pair. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { plainSubscription } from '../../../../src/core/broker/index.ts';
 import { open } from '../../../support/memory/broker-harness.ts';
 import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forward-harness.ts';
@@ -95,6 +95,8 @@ test('the servers have no room: commands wait at the other broker, and messages 
   expect([remote.unacked, remote.published]).toEqual([50, numbered(5)]);
   expect(pair.published).toEqual(numbered(5));
   pair.serving.proposals.hasNoSpace = false;
+  // A server does this after each check of its disk.
+  pair.serving.connections.applied();
   remote.publish('cmd/x', '50');
   await clock.run(2_000);
   expect(pair.published).toEqual([...numbered(5), ...commands(51)]);
@@ -115,6 +117,27 @@ test('the queue of a subscriber refuses commands: they come later, in order', as
   proposals.propose({ type: 'settle', clientId: 'slow', numbers: [0, 1, 2] }, null);
   await clock.run(5_000);
   expect([pair.published, remote.unacked]).toEqual([commands(6), 0]);
+});
+
+test('commands that wait for a full queue write nothing, and then only those that fit', async () => {
+  const { clock, remote, pair } = await forwardHarness(BACK);
+  const { proposals, broker } = pair.serving;
+  proposals.propose(open('slow', { queue: { messages: 3, bytes: 1e9, whenFull: 'refuse' } }), null);
+  const subscriptions = [plainSubscription('far/#', 1)];
+  proposals.propose({ type: 'subscribe', clientId: 'slow', subscriptions }, null);
+  await clock.run(1_000);
+  for (let n = 0; n < 9; n += 1) remote.publish('cmd/x', String(n));
+  await clock.run(5_000);
+  const { appliedSeq } = broker;
+  await clock.run(MINUTE_MS);
+  expect([broker.appliedSeq, pair.log]).toEqual([appliedSeq, expect.arrayContaining(['LS_FORWARD_FULL'])]);
+  const { mock } = vi.spyOn(proposals, 'propose');
+  proposals.propose({ type: 'settle', clientId: 'slow', numbers: [0, 1] }, null);
+  await clock.run(100);
+  expect([pair.published, mock.calls.filter(([op]) => op.type === 'publish').length]).toEqual([
+    commands(5),
+    2,
+  ]);
 });
 
 test('a filter is removed from the profile: the broker still sends its messages, and they are ignored', async () => {

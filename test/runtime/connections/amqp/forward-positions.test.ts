@@ -7,6 +7,7 @@ import {
   readPosition,
   type PositionNotes,
 } from '../../../../src/runtime/queues/sender-positions.ts';
+import { plainQueue } from '../../../../src/runtime/queues/stored-settings.ts';
 import { textMessage, type AmqpPair } from '../../../support/memory/amqp-pair.ts';
 import { guarded, loggedIn } from './guarded-pair.ts';
 
@@ -41,6 +42,21 @@ test('a position never passes a refused message, and only the newest link of its
   old.send('3', true);
   expect(await old.client.answers()).toEqual(['detach h0 closed amqp:link:stolen']);
   expect([old.position, other.position, next.position, pair.lengthOf('Q')]).toEqual([null, null, '1', 2]);
+});
+
+test('a message waits briefly for a full queue, and then its sender learns the reason', async () => {
+  const pair = await guarded();
+  const { name, settings } = plainQueue('Q', []);
+  const bounds = { ...settings.bounds, messages: 1 };
+  await pair.commit({ type: 'defineQueue', origin: 'operator', name, settings: { ...settings, bounds } });
+  const { client, send } = await forward(pair, 'ann', 'a');
+  for (const position of ['1', '2', '3']) send(position, position === '1');
+  expect(await client.answers()).toEqual(['disposition #0 accepted']);
+  await pair.run(500);
+  expect((await client.answers()).toSorted()).toEqual([
+    'disposition #1 rejected amqp:resource-limit-exceeded',
+    'disposition #2 released',
+  ]);
 });
 
 test("a user's positions are bounded, and displace no other user's", () => {

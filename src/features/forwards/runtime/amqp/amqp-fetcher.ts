@@ -125,13 +125,14 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     this.#updateCredit();
   }
 
-  blocked({ delivery, content, deadLetterQueue }: Fetched, obstacle: IntakeObstacle): void {
+  blocked({ delivery, content, deadLetterQueue }: Fetched, obstacle: IntakeObstacle): number {
     const { link, queue } = this.#deps;
     if (obstacle === 'full' && !link.isHoldingBack())
       this.#fetchSpace.onFull(deadLetterQueue ?? queue, sizeOf(content));
     if (obstacle === 'tooLarge' && deadLetterQueue === undefined)
       this.waiting[0] = this.#deadLetter(delivery, content, 'it is larger than the sizeMax of the queue');
     else this.#obstacle = obstacleFailure(obstacle, deadLetterQueue ?? queue);
+    return Infinity;
   }
 
   #receive(delivery: IncomingDelivery): void {

@@ -3,7 +3,7 @@
  * servers have it, and with QoS 2 it is published once, even across a takeover.
  */
 import { visibleText } from '../../../../base/index.ts';
-import { topicMatches, type MessageContent, type Op } from '../../../../core/broker/index.ts';
+import { NO_SENDER, topicMatches, type MessageContent, type Op } from '../../../../core/broker/index.ts';
 import { mappedTopic } from '../../core/index.ts';
 import {
   pairsPassed,
@@ -15,7 +15,13 @@ import {
   type Reason,
   type ServerAck,
 } from '../../../../core/mqtt/index.ts';
-import { isPermanent, type Admission, type Refused } from '../../../../runtime/connections/index.ts';
+import {
+  isPermanent,
+  type Admission,
+  type ConnectionContext,
+  type Refused,
+  type Waiter,
+} from '../../../../runtime/connections/index.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
 import { FORWARD_RECEIVE_MAX } from './broker-connection.ts';
 
@@ -27,9 +33,7 @@ export type ReceiverHost = Readonly<{
   admission: Admission;
   warn: (code: string, text: string) => void;
   onDropped: () => void;
-  isDiskFull: () => boolean;
-  /** True while the standby can't keep up. Messages are then published one at a time. */
-  isCongested: () => boolean;
+  context: Pick<ConnectionContext, 'broker' | 'spaceGate' | 'isDiskFull' | 'congestion'>;
 }>;
 
 export type ForwardReceiverDeps = ReceiverHost &
@@ -41,8 +45,6 @@ export type ForwardReceiverDeps = ReceiverHost &
     pause: (isPaused: boolean) => void;
   }>;
 
-/** Delay before retrying messages that could not be published. */
-const RETRY_MS = 1_000;
 const NO_TOPIC: Refused = {
   reason: 'topic',
   why: 'its topic here would be empty or start with $. Change back.topic',
@@ -51,7 +53,8 @@ const NO_TOPIC: Refused = {
 const messageText = ({ topic }: Publish): string =>
   `the other broker's message to "${visibleText(topic.slice(0, 200))}"`;
 
-export class ForwardReceiver {
+export class ForwardReceiver implements Waiter {
+  readonly clientId = null;
   readonly #deps: ForwardReceiverDeps;
   /** The subscriptions without the names of groups. */
   readonly #filters: readonly string[];
@@ -59,9 +62,9 @@ export class ForwardReceiver {
   #uncommitted = 0;
   /** What can't be published yet, in order. The other broker gets no answer meanwhile. */
   #waiting: InboundPacket[] = [];
-  #isBackingOff = false;
+  /** `blocked`: at the gate. `catchingUp`: after that, as many messages as fit are in flight together, until none waits. */
+  #state: 'flowing' | 'blocked' | 'catchingUp' | 'stopped' = 'flowing';
   #isPaused = false;
-  #isStopped = false;
 
   constructor(deps: ForwardReceiverDeps) {
     const { level } = deps.writer;
@@ -71,11 +74,17 @@ export class ForwardReceiver {
 
   /** Stops answering. */
   stop(): void {
-    this.#isStopped = true;
+    this.#state = 'stopped';
+    this.#deps.context.spaceGate.leave(this);
+  }
+
+  retry(): void {
+    this.#state = 'catchingUp';
+    this.proceed();
   }
 
   onPacket(packet: InboundPacket['packet']): void {
-    if (packet.type === 'publish' && packet.qos === 0 && this.#deps.isDiskFull())
+    if (packet.type === 'publish' && packet.qos === 0 && this.#deps.context.isDiskFull())
       return this.#drop(packet, 'it has QoS 0, and a disk of the pair is almost full');
     this.#arrived += 1;
     this.#waiting.push({ sequence: this.#arrived, packet });
@@ -84,11 +93,8 @@ export class ForwardReceiver {
 
   /** Publishes the waiting messages, if the server accepts messages. Call this when that may have changed. */
   proceed(): void {
-    while (!this.#mustWait()) {
-      const next = this.#waiting.shift();
-      if (next === undefined) break;
-      this.#publish(next);
-    }
+    if (this.#state === 'flowing' || (this.#state === 'catchingUp' && this.#uncommitted === 0))
+      this.#publishWaiting();
     // A broker keeps to that number, except with QoS 0.
     const mustPause = this.#waiting.length > FORWARD_RECEIVE_MAX;
     if (mustPause === this.#isPaused) return;
@@ -96,25 +102,46 @@ export class ForwardReceiver {
     this.#deps.pause(mustPause);
   }
 
-  #mustWait(): boolean {
-    const { link, isDiskFull } = this.#deps;
-    if (this.#isStopped || this.#isBackingOff || this.#waiting.length === 0 || link.isHoldingBack())
-      return true;
-    if (this.#uncommitted > 0 && this.#deps.isCongested()) return true;
-    if (isDiskFull()) this.#backOff();
-    return this.#isBackingOff;
+  #publishWaiting(): void {
+    const { admission, context, link, warn } = this.#deps;
+    const plan = this.#state === 'catchingUp' ? context.broker.submissions.planner() : null;
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      // While the standby can't keep up, messages are published one at a time.
+      if (link.isHoldingBack() || (this.#uncommitted > 0 && context.congestion() !== null)) return;
+      if (context.isDiskFull()) return this.#block();
+      const { packet } = next;
+      let content = packet.type === 'publish' ? this.#admit(packet) : null;
+      if (content !== null && packet.type === 'publish' && packet.qos > 0 && !this.#isRepeat(packet)) {
+        if (!('reason' in content)) {
+          if (plan?.(NO_SENDER, content) === 'full' && this.#uncommitted > 0) return;
+          const sends = [{ content, duplicateId: null }];
+          if (context.spaceGate.whyFull({ sender: NO_SENDER, sends, from: link.reader.clientId }) !== null)
+            content = admission.whyRefused(content);
+        }
+        if ('reason' in content && !isPermanent(content)) {
+          warn('LS_FORWARD_FULL', `${messageText(packet)} waits, because ${content.why}`);
+          return this.#block();
+        }
+      }
+      context.spaceGate.leave(this);
+      this.#waiting.shift();
+      this.#publish(next, content);
+    }
+    this.#state = 'flowing';
   }
 
-  #backOff(): void {
-    if (this.#isBackingOff) return;
-    this.#isBackingOff = true;
-    this.#deps.link.clock.after(RETRY_MS, () => {
-      this.#isBackingOff = false;
-      this.proceed();
-    });
+  /** The other broker keeps the messages meanwhile. */
+  #block(): void {
+    this.#state = 'blocked';
+    this.#deps.context.spaceGate.wait(this, null);
   }
 
-  #publish(inbound: InboundPacket): void {
+  /** A repeat was admitted when it first arrived, and its packet ID must still be released. */
+  #isRepeat({ qos, packetId }: Publish): boolean {
+    return qos === 2 && this.#deps.link.reader.qos2.received.has(packetId);
+  }
+
+  #publish(inbound: InboundPacket, content: MessageContent | Refused | null): void {
     const { packet } = inbound;
     const { packetId } = packet;
     const { admission, link, writer, write } = this.#deps;
@@ -123,7 +150,6 @@ export class ForwardReceiver {
       return this.#propose({ type: 'release', clientId, packetId }, () =>
         write(writer.pubcomp(packetId, REASON.success)),
       );
-    const content = this.#admit(packet);
     // The barrier keeps the answers in order.
     if (content === null || 'reason' in content)
       return this.#propose({ type: 'barrier' }, () => this.#finish(inbound, packet, content));
@@ -139,7 +165,8 @@ export class ForwardReceiver {
     this.#uncommitted += 1;
     this.#deps.link.propose(op, ({ type }) => {
       this.#uncommitted -= 1;
-      if (!this.#isStopped) done(type === 'refused');
+      if (this.#state !== 'stopped') done(type === 'refused');
+      if (this.#state === 'catchingUp') this.proceed();
     });
   }
 
@@ -170,22 +197,18 @@ export class ForwardReceiver {
   }
 
   #finish(inbound: InboundPacket, packet: Publish, refusal: Refused | null): void {
-    const { link, warn } = this.#deps;
-    // A repeat was admitted when it first arrived, and its packet ID must still be released.
-    if (refusal === null || (packet.qos === 2 && link.reader.qos2.received.has(packet.packetId)))
-      return this.#answer(packet, REASON.success);
-    if (isPermanent(refusal)) {
+    if (refusal === null || this.#isRepeat(packet)) return this.#answer(packet, REASON.success);
+    if (isPermanent(refusal) || packet.qos === 0) {
       this.#drop(packet, refusal.why);
       return this.#answer(
         packet,
         refusal.reason === 'topic' ? REASON.topicNameInvalid : REASON.quotaExceeded,
       );
     }
-    // The other broker keeps the message meanwhile.
-    warn('LS_FORWARD_FULL', `${messageText(packet)} waits, because ${refusal.why}`);
+    // Another message in flight has taken its space.
     this.#waiting.push(inbound);
     this.#waiting.sort((a, b) => a.sequence - b.sequence);
-    this.#backOff();
+    this.#state = 'catchingUp';
   }
 
   #drop(packet: Publish, why: string): void {
