@@ -30,29 +30,23 @@ export function subscriptionIn(
   if (frame.flag('durable', 'persistent') === true && (frame.flag('auto-delete') === false || isEnding)) {
     const id = frame.need('id');
     const askedAs = queueName ?? id;
-    return { ...durable, askedAs, name: (isGlobal ? globalName : ownName)(client, id, askedAs, filter) };
+    const name = isGlobal || queueName !== undefined ? nameForTopic(client, id, askedAs, filter) : id;
+    return { ...durable, askedAs, name };
   }
   return queueName === undefined || isEnding
     ? null
     : { owner, name: `${queueName} ${filter}`, isGlobal: true, isShared: true, isDurable: false };
 }
 
-/** With a `client-id`. An earlier release has stored it under the `id`, even with `x-queue-name`. */
-function ownName({ owner, context }: JmsClient, id: string, plain: string, filter: string | null): string {
-  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal: false });
-  const earlier = find(plain) === null ? find(id) : null;
-  const isMeant =
-    earlier !== null && (earlier.askedAs ?? plain) === plain && earlier.filter === (filter ?? earlier.filter);
-  return isMeant ? id : plain;
-}
-
 /**
- * Many libraries give the first subscription of every program the same `id`, so the topic tells them apart. The first of
- * them has the plain name. Earlier releases used the `id` even with `x-queue-name`. Such a subscription belongs to the first name
- * that asks for it, unless a client without one does.
+ * Many libraries give the first subscription of every program the same `id`, and a program may use one `x-queue-name` for several
+ * topics. So the topic tells them apart. The first of them has the plain name. Earlier releases used the `id` even with `x-queue-name`.
+ * Such a subscription belongs to the first name that asks for it, unless a client without one does.
  */
-function globalName({ owner, context }: JmsClient, id: string, plain: string, filter: string | null): string {
-  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal: true });
+function nameForTopic(client: JmsClient, id: string, plain: string, filter: string | null): string {
+  const { owner, context } = client;
+  const isGlobal = client.terms.clientId === '';
+  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal });
   const filterOf = (name: string) => find(name)?.filter;
   const earlier = (find(id)?.askedAs ?? plain) === plain ? id : plain;
   if (filter === null) {
@@ -60,7 +54,9 @@ function globalName({ owner, context }: JmsClient, id: string, plain: string, fi
       .all()
       .some(
         ({ terms }) =>
-          terms?.subscription?.isGlobal === true && terms.subscription.name.startsWith(`${plain} `),
+          terms?.subscription?.isGlobal === isGlobal &&
+          (isGlobal || terms.owner?.container === owner.container) &&
+          terms.subscription.name.startsWith(`${plain} `),
       );
     if (hasSeveral)
       throw badFrame(

@@ -203,6 +203,22 @@ test('with a client-id, x-queue-name finds its subscription under any id, and on
   ).toEqual(['a', 'b', 'c']);
 });
 
+test('with a client-id, one x-queue-name for two topics keeps the messages of both', async () => {
+  const { pair, client: sender } = await connected();
+  const visit = async (): Promise<string[]> => {
+    const client = await StompClient.connect(pair, 'accept-version:1.2|client-id:shop');
+    const terms = 'durable:true|auto-delete:false|x-queue-name:all';
+    const answers = await client.send(
+      ...['a', 'b'].map((topic) => frame(`SUBSCRIBE|id:${topic}|destination:/topic/${topic}|${terms}`)),
+    );
+    await client.send(frame('DISCONNECT'));
+    return answers.sort();
+  };
+  expect(await visit()).toEqual([]);
+  await sender.send(...['a', 'b'].map((topic) => frame(`SEND|destination:/topic/${topic}`, topic)));
+  expect(await visit()).toEqual(['a', 'b']);
+});
+
 test('a misspelt header of SUBSCRIBE gets a warning', async () => {
   const { pair, client } = await connected();
   await client.send(subscribe('|Browser:true'));
