@@ -130,6 +130,13 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     },
     {
       when: 'before',
+      condition:
+        'a durable STOMP subscriber with a `client-id` uses one `x-queue-name` under several `id`s for one topic',
+      todo: 'If each `id` should get all messages, give each its own name. New subscriptions with one name are now one subscription.',
+      concerns: speaks('stomp'),
+    },
+    {
+      when: 'before',
       condition: 'a STOMP client gives up after one interval without a heart-beat',
       todo: 'Let it wait for one and a half intervals. Heart-beats came twice in each interval, and now come once.',
       concerns: speaks('stomp'),

@@ -25,6 +25,17 @@ export type ReleaseDifference = Readonly<{
   explains?: (divergence: Divergence) => boolean;
 }>;
 
+/** Returns true if other messages arrive, and `relates` holds for two of the durable STOMP subscribers so far. */
+const afterSubscribers =
+  (relates: (one: Fields, other: Fields) => boolean) =>
+  ({ earlier, theirs, ours }: Divergence): boolean => {
+    const subscribers = earlier.filter((one) => 'subscribesAs' in one);
+    return (
+      ['message', 'n', 'sent', 'redelivered'].some((field) => theirs[field] !== ours[field]) &&
+      subscribers.some((one) => subscribers.some((other) => relates(one, other)))
+    );
+  };
+
 export const RELEASE_DIFFERENCES: readonly ReleaseDifference[] = [
   {
     name: 'a browser no longer freezes a queue',
@@ -59,6 +70,26 @@ export const RELEASE_DIFFERENCES: readonly ReleaseDifference[] = [
     changelog: 'the new header `lockstep-received`',
     checklist: 'the new header `lockstep-received`',
     fields: ['lockstep-received'],
+  },
+  {
+    name: 'x-queue-name joins only that name',
+    changelog: 'A durable subscription with `x-queue-name` joined another one with the same `id`',
+    checklist: 'have the same `id`, but differ in `x-queue-name`',
+    explains: afterSubscribers(
+      (one, other) =>
+        one['subscription'] === other['subscription'] && one['subscribesAs'] !== other['subscribesAs'],
+    ),
+  },
+  {
+    name: 'x-queue-name counts beside a client-id',
+    changelog: 'With a `client-id`, `x-queue-name` was ignored',
+    checklist: 'with a `client-id` uses one `x-queue-name` under several `id`s',
+    explains: afterSubscribers(
+      (one, other) =>
+        one['hasClientId'] === 'true' &&
+        one['subscription'] !== other['subscription'] &&
+        one['subscribesAs'] === other['subscribesAs'],
+    ),
   },
   {
     name: 'a STOMP heart-beat follows a silence',

@@ -26,6 +26,7 @@ const ESCAPED = ['a\\cb', 'a\\\\b', 'C\\temp'];
 const CHOSEN = ['message-id', 'ack', 'timestamp'];
 const DUPLICATE_ID = '_AMQ_DUPL_ID';
 const DUPLICATE_IDS = ['d1', 'd2', 'd3'];
+const QUEUE_NAMES = ['billing', 'audit'];
 const SIZES = [66_000, 300_000, 1_500_000];
 const HEART_BEAT_MS = 500;
 /** A relay leaves these out, because the brokers differ in them. */
@@ -48,13 +49,13 @@ const observed = ({ command, headers, body, after }: SocketFrame): Fields => ({
 });
 
 /**
- * Returns each frame that it has sent or received, except for receipts. `omitsRepeats`: the broker has no duplicate IDs, so the
- * conversation follows the rule of DuplicateIds.java itself.
+ * Returns each frame that it has sent or received, except for receipts. `isActiveMq`: the broker has no duplicate IDs, so the
+ * conversation follows the rule of DuplicateIds.java itself. It also writes the name of a durable subscription in ActiveMQ's way.
  */
 export async function stompConversation(
   seed: number,
   port: number,
-  omitsRepeats = false,
+  isActiveMq = false,
 ): Promise<Observation[]> {
   const random = new SimRandom(seed);
   const observations: Observation[] = [];
@@ -62,11 +63,12 @@ export async function stompConversation(
   const [idChance, relayChance, largeChance] = [0.6, 0.4, 0.15].map((chance) => random.oneOf([0, chance]));
   const jobRound = random.chance(0.25) ? random.below(4) : -1;
   let storedIds = new Set<string>();
-  const kind = random.oneOf(['queue', 'queue', 'topic', 'durable']);
+  const kind = random.oneOf(['queue', 'queue', 'topic', 'durable', 'named']);
+  const hasClientId = kind !== 'named' || random.chance(0.5);
   const destination = `/${kind === 'queue' ? kind : 'topic'}/stomp.${seed}`;
   // ActiveMQ keeps the order only among messages that are alike in these.
   const alike = {
-    persistent: kind === 'durable' ? 'true' : random.oneOf(['true', 'false']),
+    persistent: kind === 'durable' || kind === 'named' ? 'true' : random.oneOf(['true', 'false']),
     priority: random.oneOf(['1', '4', '9']),
   };
   const selector = random.chance(0.3) && { selector: "colour = 'red'" };
@@ -76,12 +78,13 @@ export async function stompConversation(
     const version = random.oneOf(hasLongJob ? ['1.1', '1.2'] : ['1.0', '1.1', '1.2']);
     const client = await StompSocket.connect(port, {
       'accept-version': version,
-      'client-id': `stomp-${seed}`,
+      ...((hasClientId || isActiveMq) && { 'client-id': `stomp-${seed}` }),
       ...(hasLongJob && { 'heart-beat': `0,${HEART_BEAT_MS}` }),
     });
-    const ask = async (command: string, headers: Headers, body = ''): Promise<void> => {
+    /** `unseen`: headers that only this broker gets. */
+    const ask = async (command: string, headers: Headers, body = '', unseen: Headers = {}): Promise<void> => {
       const shown = /ACK/.test(command) ? '' : JSON.stringify([headers, shortened(body)]);
-      const receipt = String(await client.ask(command, headers, body));
+      const receipt = String(await client.ask(command, { ...headers, ...unseen }, body));
       observe({ sent: `${command} ${version} ${shown}`, receipt });
     };
     /** `received`: the headers of the message that it passes on, which has these too. */
@@ -94,7 +97,7 @@ export async function stompConversation(
       const isRepeat = id !== undefined && storedIds.has(key);
       storedIds.add(key);
       if (id !== undefined) observe({ duplicateId: String(id), origin, isRepeat: String(isRepeat) });
-      const receipt = String((isRepeat && omitsRepeats) || (await client.ask('SEND', all, body)));
+      const receipt = String((isRepeat && isActiveMq) || (await client.ask('SEND', all, body)));
       observe({
         sent: `SEND ${version} ${JSON.stringify([headers, shortened(body), received?.['n']])}`,
         receipt,
@@ -135,13 +138,21 @@ export async function stompConversation(
     };
     const ack = random.oneOf(['auto', 'client', 'client-individual']);
     await sendSome();
-    await ask('SUBSCRIBE', {
-      id: 'sub',
-      destination,
-      ack,
-      ...selector,
-      ...(kind === 'durable' && { 'activemq.subscriptionName': 'all' }),
-    });
+    const subscription = `sub-${seed}-${kind === 'named' ? random.oneOf([0, 0, 1]) : 0}`;
+    const queueName = kind === 'named' || kind === 'topic' ? sometimes(random, 0.65, QUEUE_NAMES) : undefined;
+    const name = queueName === undefined ? subscription : `${queueName}-${seed}`;
+    if (kind === 'named') observe({ subscribesAs: name, subscription, hasClientId: String(hasClientId) });
+    await ask(
+      'SUBSCRIBE',
+      {
+        ...{ id: subscription, destination, ack, ...selector },
+        ...(kind === 'durable' && { 'activemq.subscriptionName': 'all' }),
+        ...(kind === 'named' && { durable: 'true', 'auto-delete': 'false' }),
+        ...(queueName !== undefined && { 'x-queue-name': name }),
+      },
+      '',
+      kind === 'named' && isActiveMq ? { 'activemq.subscriptionName': name } : {},
+    );
     await sendSome();
     /** Returns all frames so far. */
     const receiveAll = async (mark: string): Promise<SocketFrame[]> => {
@@ -149,7 +160,10 @@ export async function stompConversation(
       await client.until(({ body }) => body === mark);
       return client.frames.filter(({ command }) => command !== 'RECEIPT');
     };
-    for (const { headers, body } of await receiveAll(`half ${round}`))
+    const early = await receiveAll(`half ${round}`);
+    // Otherwise other messages would first show as other relays.
+    observe({ n: early.map(({ headers }) => headers['n'] ?? 'mark').join() });
+    for (const { headers, body } of early)
       if ('n' in headers && random.chance(relayChance)) {
         const changed = random.chance(0.4) && { [DUPLICATE_ID]: random.oneOf(DUPLICATE_IDS) };
         await send({ n: (count += 1), ...changed }, body, headers);
@@ -166,15 +180,13 @@ export async function stompConversation(
     for (const { command, headers } of ack === 'auto' ? [] : received) {
       if (command !== 'MESSAGE' || !random.chance(0.5)) continue;
       const id =
-        version === '1.2'
-          ? { id: headers['ack'] }
-          : { 'message-id': headers['message-id'], subscription: 'sub' };
+        version === '1.2' ? { id: headers['ack'] } : { 'message-id': headers['message-id'], subscription };
       const inTransaction = random.chance(0.3) && { transaction: 'a' };
       if (inTransaction) await ask('BEGIN', inTransaction);
       await ask('ACK', { ...id, ...inTransaction });
       if (inTransaction) await ask('COMMIT', inTransaction);
     }
-    if (random.chance(0.5)) await ask('UNSUBSCRIBE', { id: 'sub' });
+    if (random.chance(0.5)) await ask('UNSUBSCRIBE', { id: subscription });
     await ask('DISCONNECT', {});
     client.socket.destroy();
   }
