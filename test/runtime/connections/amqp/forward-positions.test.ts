@@ -52,8 +52,7 @@ test('a message waits briefly for a full queue, and then its sender learns the r
   const { client, send } = await forward(pair, 'ann', 'a');
   for (const position of ['1', '2', '3']) send(position, position === '1');
   expect(await client.answers()).toEqual(['disposition #0 accepted']);
-  await pair.run(500);
-  expect((await client.answers()).toSorted()).toEqual([
+  expect((await client.answers(200)).toSorted()).toEqual([
     'disposition #1 rejected amqp:resource-limit-exceeded',
     'disposition #2 released',
   ]);
