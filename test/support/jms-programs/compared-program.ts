@@ -307,10 +307,12 @@ class Generator {
     session.hasListener = hasListener && connection.options['jms.prefetchPolicy.all'] !== 0;
     const consumer = { name: this.#name('k'), session, place, durable };
     this.#consumers.push(consumer);
+    // A race within the client then decides which message becomes a dead letter.
+    const races = session.mode === 'auto' && optimizes && connection.options['jms.nonBlockingRedelivery'];
     // In that mode, the client does not try a message of a topic again.
     const fails = !session.hasListener
       ? undefined
-      : session.mode === 'dupsOk' && place.isTopic
+      : races || (session.mode === 'dupsOk' && place.isTopic)
         ? 0
         : random.oneOf([0, 1, 3]);
     this.#add('consumer', consumer.name, {

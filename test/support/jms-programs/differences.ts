@@ -130,7 +130,7 @@ export const DIFFERENCES: readonly Difference[] = [
       lockstep['JMSDestination']?.startsWith('topic') === true &&
       countOf(activeMq) === 2 &&
       countOf(lockstep) === 1 &&
-      !earlier.some(({ message }) => message === lockstep['message']),
+      !earlier.some((one) => ['message', 'JMSDestination'].every((key) => one[key] === lockstep[key])),
   },
   {
     kind: 'silent',
@@ -205,10 +205,11 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'silent',
     what: '`JMSXGroupFirstForConsumer` is set only for the first message of a group that a consumer gets',
-    why: 'In ActiveMQ it stays set if the message goes on to another consumer, a browser or the dead letters',
+    why: 'In ActiveMQ it stays set if the message goes on to another consumer, a browser or the dead letters. The topics in a list of destinations can get it too',
     explains: ({ field, lockstep, earlier }) =>
       field === 'JMSXGroupFirstForConsumer' &&
       (lockstep['consumer'] === 'browser' ||
+        (lockstep['JMSDestination']?.startsWith('topic') && lockstep['originalDestination']?.includes(',')) ||
         earlier.some((one) => ['consumer', 'JMSXGroupID'].every((key) => one[key] === lockstep[key]))) &&
       lockstep[field] === 'false',
   },
