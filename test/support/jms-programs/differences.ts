@@ -144,7 +144,7 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'silent',
-    what: 'A message that a closing consumer has seen always returns with `JMSRedelivered`',
+    what: 'A message that a closing consumer has seen always returns with `JMSRedelivered`, and that delivery counts towards the limit of the client',
     stompHeaders: ['redelivered'],
     why: 'JMS requires that. ActiveMQ misses it if the last message was acknowledged, or was that of another consumer or an earlier attempt',
     explains: ({ field, activeMq, lockstep, earlier }) =>

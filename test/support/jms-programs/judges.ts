@@ -26,7 +26,12 @@ export const ACTIVE_MQ: Judge = {
         stompHeaders?.includes(field) || explains?.({ field, activeMq, lockstep, earlier, isRest }),
     );
   },
-  listed: ({ steps, theirs, ours }, isOursEarlier) => {
+  listed: ({ steps, earlier, theirs, ours }, isOursEarlier) => {
+    // A message that has returned with a higher count reaches the client's limit sooner.
+    const isAttemptMade = ['consumer', 'message', 'JMSXDeliveryCount'].every(
+      (field) => theirs[field] === earlier.at(-1)?.[field],
+    );
+    if (isAttemptMade && Number(theirs['JMSXDeliveryCount']) > 1) return 'ActiveMQ has a further attempt';
     // With `nonBlockingRedelivery`, a further message comes before the retry of another.
     const passesRetry =
       theirs['message'] !== ours['message'] &&
