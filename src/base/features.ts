@@ -27,17 +27,27 @@ export const FEATURE_FORMATS = {
   deliveryBounds: 6,
   /** Operators who may read or manage the messages of some queues. */
   queueGrants: 6,
+  /** Prepared XA branches, and their outcomes. */
+  xa: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURE_FORMATS;
 
-/** The release that introduced each format, from format 1 on. */
-const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const;
+/** The releases by the highest format that they know, from format 1 on. */
+const RELEASES = [
+  ['0.1.0'],
+  ['0.2.0'],
+  ['0.3.0'],
+  ['0.4.0'],
+  ['0.5.0'],
+  ['0.6.0', '0.7.0'],
+  ['0.8.0'],
+] as const;
 
 /** Returns the first release that has the feature, and the last one that does not. */
 export const releasesOf = (feature: Feature): Readonly<{ first: string; previous: string }> => ({
-  first: required(RELEASES[FEATURE_FORMATS[feature] - 1], 'the release of a format'),
-  previous: required(RELEASES[FEATURE_FORMATS[feature] - 2], 'the release before a format'),
+  first: required(RELEASES[FEATURE_FORMATS[feature] - 1]?.[0], 'the release of a format'),
+  previous: required(RELEASES[FEATURE_FORMATS[feature] - 2]?.at(-1), 'the release before a format'),
 });
 
 /** Returns true if a pair that has `feature` also has `other`. */

@@ -21,6 +21,12 @@ export const LIMITS = {
   /** Selectors and annotations are always in memory. See `GroupDispatch.sizeOf`. */
   selectorsBytes: 5_000_000,
   allAnnotationsBytes: 32 * MIB,
+  /** Those that are prepared, or that an operator has decided. The limits of XA are part of journal format 7. */
+  xaBranches: 10_000,
+  /** They stay in memory, and their commits may overfill a queue by this much. */
+  xaBranchesBytes: 64 * MIB,
+  /** The outcomes of about 50,000 branches. */
+  xaHistoryBytes: 16 * MIB,
 
   // Counts for one thing.
   /** Rules for families of queues are checked one by one. */
@@ -47,6 +53,8 @@ export const LIMITS = {
   subscriptionNameLength: 1_000,
   /** Of `group-id` and of duplicate IDs, which the broker keeps in memory. */
   messageIdLength: 256,
+  /** Of the two parts of an XID together. XA allows half as much. */
+  xidBytes: 256,
   /** The sections of an AMQP message before its body. */
   messageHeadBytes: 256 * KIB,
   /** What consumers add to one message when they give it back. */
@@ -69,6 +77,8 @@ export const PAIR_LIMITS = [
   'autoQueues.temporaryMax',
   'selectorsBytes',
   'allAnnotationsBytes',
+  'xaBranches',
+  'xaBranchesBytes',
   'users',
   'rules',
   'memberships',

@@ -10,6 +10,7 @@ export const STATE_KINDS = [
   'failures',
   'duplicateIds',
   'access',
+  'xaBranches',
 ] as const;
 export type StateKind = (typeof STATE_KINDS)[number];
 

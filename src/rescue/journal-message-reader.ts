@@ -3,6 +3,7 @@
  * misses wills that were registered before the first entry.
  */
 import { crc32 } from 'node:zlib';
+import { ownCopy } from '../base/index.ts';
 import {
   decodeOps,
   DuplicateIds,
@@ -23,6 +24,8 @@ export type JournalMessage = Readonly<{
   place: OpId;
   /** A server could not apply the operation that brought it (rule Halt). */
   hasFailed?: true;
+  /** Its XA branch was prepared, and the entries don't have the outcome. */
+  isInDoubt?: true;
   content: MessageContent;
   /** Present if only this queue got it, as with an import. */
   queue?: string;
@@ -41,9 +44,12 @@ type WithoutMessage =
   | ('complete' | 'settle' | 'drop' | 'reserve' | 'hand' | 'settleShared' | 'bring' | 'endShared')
   | ('dropRetained' | 'access' | 'adopt' | 'declareQueue' | 'defineQueue' | 'purgeQueue' | 'pauseQueue')
   | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
-  | ('fail' | 'requeue' | 'barrier');
+  | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget');
 
 type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
+type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaResolve' }>;
+/** The messages of an operation, by their op IDs. Null: it is not offered there. */
+type Offers = readonly (Pick<JournalMessage, 'content' | 'duplicateId' | 'queue'> | null)[];
 
 export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */
@@ -52,6 +58,10 @@ export class JournalMessageReader {
   readonly #duplicateIds = new DuplicateIds({ push: () => undefined, drop: () => undefined });
   /** By connection: the time of its first send since the last gap, and how many of its next messages were read already. */
   readonly #senders = new Map<number, { readonly since: number; repeats: number }>();
+  /** The branches without an outcome so far, by their XID. */
+  readonly #prepared = new Map<string, Readonly<{ place: OpId; op: Extract<XaOp, { type: 'xaPrepare' }> }>>();
+  /** The XIDs of branches that were prepared before the first entry, and committed since. */
+  readonly earlierCommits: string[] = [];
   #lastSeq = 0;
   #submissions = 0;
   #after: number | null = null;
@@ -78,20 +88,17 @@ export class JournalMessageReader {
         // A move: the other server still has these in their first queue, or an earlier entry offers them.
         if (op.type === 'settleShared' && op.numbers.length <= sent) found.length -= op.numbers.length;
         const before = found.length;
-        const contents =
-          op.type === 'transact' || op.type === 'submit' ? this.#sentBy(op) : [this.#contentOf(op)];
-        for (const [n, content] of contents.entries())
-          if (content !== null && !isInternalAddress(content.address))
+        const offers = this.#offersOf(op, { seq, index });
+        for (const [n, offer] of offers.entries())
+          if (offer !== null && !isInternalAddress(offer.content.address))
             found.push({
               place: { seq, index: index + n },
-              content,
-              ...(op.type === 'send' && { queue: op.name }),
+              ...offer,
               ...(failed?.seq === seq && failed.position === position && { hasFailed: true }),
-              duplicateId: duplicateIdIn(op, n),
               after: this.#after,
             });
         sent = op.type === 'send' ? sent + found.length - before : 0;
-        index += Math.max(0, contents.length - 1);
+        index += Math.max(0, offers.length - 1);
       }
     } catch {
       this.unreadable += 1;
@@ -99,8 +106,45 @@ export class JournalMessageReader {
     return found;
   }
 
+  /** Returns the messages of the XA branches that have no outcome. Call it after the last entry. */
+  inDoubt(): JournalMessage[] {
+    return [...this.#prepared.values()].flatMap(({ place: { seq, index }, op }) =>
+      op.sends.map(({ content }, n) => ({
+        place: { seq, index: index + n },
+        content,
+        isInDoubt: true as const,
+        after: op.at,
+      })),
+    );
+  }
+
+  #offersOf(op: Op, place: OpId): Offers {
+    if (op.type === 'transact' || op.type === 'submit') return this.#sentBy(op);
+    if (op.type === 'xaPrepare' || op.type === 'xaResolve') return this.#ofBranch(op, place);
+    const content = this.#contentOf(op);
+    return [content && { content, ...(op.type === 'send' && { queue: op.name }) }];
+  }
+
+  #ofBranch(op: XaOp, place: OpId): Offers {
+    const prepared = this.#prepared.get(op.xid)?.op;
+    this.#prepared.delete(op.xid);
+    if (op.type === 'xaPrepare') {
+      // The caller reuses the bytes of the entry.
+      const sends = op.sends.map(({ content, duplicateId }) => ({
+        content: { ...content, payload: ownCopy(content.payload), properties: ownCopy(content.properties) },
+        duplicateId,
+      }));
+      this.#prepared.set(op.xid, { place, op: { ...op, sends } });
+      return sends.map(() => null);
+    }
+    if (op.decision === 'commit' && prepared !== undefined)
+      return prepared.sends.map((send) => this.#unlessRepeated(send, { ...prepared, at: op.at }));
+    if (op.decision === 'commit' && op.sends > 0) this.earlierCommits.push(op.xid);
+    return Array.from({ length: op.sends }, () => null);
+  }
+
   /** Returns null for each message that an earlier operation has offered. */
-  #sentBy(op: SendOp): (MessageContent | null)[] {
+  #sentBy(op: SendOp): Offers {
     const sender = this.#senders.get(op.sender.connection);
     const repeat = repeatIn(op);
     if (repeat !== null) {
@@ -113,7 +157,7 @@ export class JournalMessageReader {
     );
   }
 
-  #contentOf(op: Exclude<Op, SendOp>): MessageContent | null {
+  #contentOf(op: Exclude<Op, SendOp | XaOp>): MessageContent | null {
     switch (op.type) {
       case 'publish':
         return op;
@@ -153,12 +197,16 @@ export class JournalMessageReader {
    * Older releases write no notice when they repeat a send that waits for space in a queue. So unlike in the broker, a message ID
    * is also a repeat on the same connection, but only with the same bytes.
    */
-  #unlessRepeated({ content, duplicateId: id }: Submission, op: SendOp): MessageContent | null {
+  #unlessRepeated(
+    { content, duplicateId: id }: Submission,
+    op: Pick<SendOp, 'sender' | 'at'>,
+  ): Offers[number] {
     const duplicateId = id?.kind === 'resend' ? { ...id, text: `${id.text} ${crc32(content.payload)}` } : id;
     const sender = { ...op.sender, connection: (this.#submissions += 1) };
     if (this.#duplicateIds.has(sender, { content, duplicateId })) return null;
     this.#duplicateIds.add(sender, { content, duplicateId }, NO_OP_ID, op.at);
-    return content;
+    const { container, connection } = op.sender;
+    return { content, duplicateId: id ? { container, connection, ...id } : undefined };
   }
 
   #recordTime(at: number): void {
@@ -166,11 +214,4 @@ export class JournalMessageReader {
     const { first, last } = this.times ?? { first: at, last: at };
     this.times = { first: Math.min(first, at), last: Math.max(last, at) };
   }
-}
-
-/** `n`: the number of the message in its operation. */
-function duplicateIdIn(op: Op, n: number): JournalMessage['duplicateId'] {
-  if (op.type !== 'submit' && op.type !== 'transact') return undefined;
-  const id = (op.type === 'submit' ? op : op.sends[n])?.duplicateId;
-  return id ? { container: op.sender.container, connection: op.sender.connection, ...id } : undefined;
 }

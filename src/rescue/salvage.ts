@@ -22,6 +22,8 @@ export type SalvageSummary = Readonly<{
   times: Readonly<{ first: number; last: number }> | null;
   /** Number of gaps in the journal that the state does not fill, plus entries from a newer release. */
   unreadable: number;
+  /** The XA branches that these entries commit, but that earlier ones have prepared. The pair may still have them. */
+  xaCommits?: readonly string[];
 }>;
 
 type History = Readonly<{ epochs: readonly EpochStart[]; last: number }>;
@@ -65,6 +67,7 @@ export async function salvageMessages(
     lastRead = last;
   };
   let isEnd = false;
+  const claims: { firstSeq: number; claimId: ClaimId }[] = [];
   for (const file of files) {
     // The claim that wrote the current entry.
     let claim: ClaimId | null = null;
@@ -79,6 +82,7 @@ export async function salvageMessages(
             : (claim ?? claimAt(kind === 'tail' ? start.epochs : epochs, entry.seq));
         if (entry.seq <= divergedAt) continue;
         lastRead = entry.seq;
+        if (claims.at(-1)?.claimId !== claim) claims.push({ firstSeq: entry.seq, claimId: claim });
         if (entry.committed > (kind === 'tail' ? start.last.seq : divergedAt)) summary.isAcknowledged = true;
         // The pair remembers its progress for each claim, and a message that has failed is sent later than the others.
         for (const one of found.read(entry, note?.failed))
@@ -93,10 +97,16 @@ export async function salvageMessages(
   if (kind === 'journal') await skipTo(note?.committed ?? 0);
   if (!isEnd || kind === 'journal') await fill(Infinity);
   if (!isEnd && !(kind === 'journal' && isSameClaim)) summary.damaged += 1;
+  const inDoubt = found.inDoubt();
+  if (inDoubt.length > 0)
+    await take(
+      inDoubt.map((one) => ({ ...one, claimId: claimId(`${claimAt(claims, one.place.seq)}/in-doubt`) })),
+    );
   return {
     evidence: summary.isAcknowledged ? 'acknowledged' : (note?.evidence ?? 'possible'),
     times: found.times,
     unreadable: summary.damaged + found.unreadable,
+    ...(found.earlierCommits.length > 0 && { xaCommits: found.earlierCommits }),
   };
 }
 
@@ -189,7 +199,7 @@ async function historyOf(files: readonly string[], known: readonly EpochStart[] 
   return { epochs: [...earlier, ...epochs], last: end?.last.seq ?? 0 };
 }
 
-const claimAt = (epochs: readonly EpochStart[], at: number): ClaimId =>
+const claimAt = (epochs: readonly Readonly<{ firstSeq: number; claimId: ClaimId }>[], at: number): ClaimId =>
   epochs.findLast((start) => start.firstSeq <= at)?.claimId ?? claimId('none');
 
 /** Returns the segment files, oldest first. */

@@ -21,13 +21,15 @@ export type SalvageRequest = Readonly<{
   below: string | null;
   /** Also publishes the messages of an operation that a server could not apply. */
   withFailed: boolean;
+  /** Also publishes those of XA branches whose outcome is not known. */
+  withInDoubt: boolean;
   isConfirmed: boolean;
 }>;
 
 /** Returns true if no message is left to publish. */
 export async function republishSalvaged(
   profile: Profile,
-  { source, root, below, withFailed, isConfirmed }: SalvageRequest,
+  { source, root, below, withFailed, withInDoubt, isConfirmed }: SalvageRequest,
 ): Promise<boolean> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
@@ -45,21 +47,27 @@ export async function republishSalvaged(
   };
   const hasExpired = ({ claimId, content: { expiresAt } }: SalvagedMessage): boolean =>
     expiresAt !== null && expiresAt <= (progress.get(claimId)?.pairTime ?? Date.now());
-  const isLeftOut = ({ hasFailed }: SalvagedMessage): boolean => hasFailed === true && !withFailed;
-  const count = { messages: 0, bytes: 0, before: 0, expired: 0, failed: 0 };
-  const { unreadable } = await salvageMessages(source, root, async (batch) => {
+  const isLeftOut = ({ hasFailed, isInDoubt }: SalvagedMessage): boolean =>
+    (hasFailed === true && !withFailed) || (isInDoubt === true && !withInDoubt);
+  const count = { messages: 0, bytes: 0, before: 0, expired: 0, failed: 0, inDoubt: 0 };
+  const { unreadable, xaCommits } = await salvageMessages(source, root, async (batch) => {
     const pending = await unpublished(batch);
     count.before += batch.length - pending.length;
     for (const message of pending) {
       if (hasExpired(message)) count.expired += 1;
-      else if (isLeftOut(message)) count.failed += 1;
+      else if (isLeftOut(message)) count[message.isInDoubt ? 'inDoubt' : 'failed'] += 1;
       else {
         count.messages += 1;
         count.bytes += message.content.payload.length;
       }
     }
   });
-  const isWhole = unreadable + count.failed === 0;
+  const isWhole = unreadable + count.failed + count.inDoubt === 0;
+  for (const line of xaCommitLines(xaCommits)) console.log(line);
+  if (count.inDoubt > 0)
+    console.log(
+      `${pluralText(count.inDoubt, 'message is', 'messages are')} in doubt and will be skipped: their XA transactions were prepared, and have no outcome here. If the transaction manager has committed them, add --with-in-doubt. Otherwise use lockstep salvage dismiss.`,
+    );
   if (count.failed > 0)
     console.log(
       `${pluralText(count.failed, 'message has', 'messages have')} met a bug and will be skipped. Once both servers have a release without it, add --with-failed. Otherwise use lockstep salvage dismiss.`,
@@ -101,6 +109,12 @@ export async function republishSalvaged(
   process.exitCode = exitCode('refused');
   return false;
 }
+
+export const xaCommitLines = (xids: readonly string[] = []): string[] =>
+  xids.map(
+    (xid) =>
+      `The XA branch ${xid} was committed here. If lockstep transaction list still shows it, commit it with lockstep transaction commit.`,
+  );
 
 type Progress = ResponseOf<'GET /salvage'>;
 

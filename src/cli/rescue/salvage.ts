@@ -18,7 +18,7 @@ import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { republishSalvaged } from './salvage-send.ts';
+import { republishSalvaged, xaCommitLines } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './tails.ts';
 import { serverCommand, profileOf, clientsOf, type BodyOf, type TargetOptions } from '../target-options.ts';
 import { refuseCopy } from '../copied-profile.ts';
@@ -36,7 +36,8 @@ const EVIDENCE_TEXTS: Readonly<Record<SalvageSummary['evidence'], string>> = {
 
 type StoreOptions = TargetOptions & Readonly<{ store?: string; json?: boolean }>;
 type ShowOptions = StoreOptions & Readonly<{ topic?: string; all: boolean }>;
-type SendOptions = StoreOptions & Readonly<{ to?: string; withFailed: boolean; yes: boolean }>;
+type SendOptions = StoreOptions &
+  Readonly<{ to?: string; withFailed: boolean; withInDoubt: boolean; yes: boolean }>;
 
 export function addSalvageCommand(program: Command): void {
   const salvage = program.command('salvage').description('manage messages that a server has set aside');
@@ -64,7 +65,7 @@ export function addSalvageCommand(program: Command): void {
       if (options.json) return console.log(jsonText({ ...itemView(item), ...summary, ...lines.view() }));
       const all = lines.lines();
       const shown = options.all ? all : all.slice(0, SHOWN_MAX);
-      console.log([summaryText(item, summary), ...shown].join('\n'));
+      console.log([summaryText(item, summary), ...xaCommitLines(summary.xaCommits), ...shown].join('\n'));
       if (all.length > shown.length)
         console.log(`${all.length - shown.length} more lines: add --all, or select topics with --topic`);
     });
@@ -72,6 +73,11 @@ export function addSalvageCommand(program: Command): void {
     .argument('<number>', NUMBER)
     .option('--to <topic>', 'publish below this topic; default: the topic of each message')
     .option('--with-failed', 'also publish the message that a bug kept the servers from storing', false)
+    .option(
+      '--with-in-doubt',
+      'also publish the messages of prepared XA transactions without an outcome',
+      false,
+    )
     .option('--yes', 'publish without asking', false)
     .action(async (server: ServerName, number: string, options: SendOptions) => {
       const { root, items } = await salvageItemsOf(server, options);
@@ -82,6 +88,7 @@ export function addSalvageCommand(program: Command): void {
         root,
         below: options.to ?? null,
         withFailed: options.withFailed,
+        withInDoubt: options.withInDoubt,
         isConfirmed: options.yes,
       };
       if ((await republishSalvaged(profile, request)) && source.awaitsDecision)
@@ -193,7 +200,8 @@ class TopicLines {
 
 class MessageLines {
   readonly #filter: string;
-  readonly #messages: Readonly<{ after: number | null; qos: number; topic: string; preview: string }>[] = [];
+  readonly #messages: (Pick<SalvagedMessage, 'after' | 'isInDoubt'> &
+    Readonly<{ qos: number; topic: string; preview: string }>)[] = [];
 
   constructor(filter: string) {
     this.#filter = filter;
@@ -201,9 +209,15 @@ class MessageLines {
 
   add(message: SalvagedMessage): void {
     if (!matchesTopicFilter(message, this.#filter)) return;
-    const { content, after } = message;
+    const { content, after, isInDoubt } = message;
     const { address, payload, qos } = toMqtt(content);
-    this.#messages.push({ after, qos, topic: address, preview: payloadText(payload) });
+    this.#messages.push({
+      after,
+      qos,
+      topic: address,
+      preview: payloadText(payload),
+      ...(isInDoubt && { isInDoubt }),
+    });
   }
 
   view(): object {
@@ -211,9 +225,9 @@ class MessageLines {
   }
 
   lines(): string[] {
-    return this.#messages.map(({ after, qos, topic, preview }) => {
+    return this.#messages.map(({ after, qos, topic, preview, isInDoubt }) => {
       const when = after === null ? 'time unknown       ' : `after ${dateText(after).slice(5)}`;
-      return `${when}  QoS ${qos}  ${quoteClientId(topic)}  ${preview}`;
+      return `${when}  QoS ${qos}  ${quoteClientId(topic)}  ${preview}${isInDoubt ? '  (in doubt)' : ''}`;
     });
   }
 }

@@ -120,6 +120,14 @@ export class Broker {
     return this.#memory;
   }
 
+  /** `load` replaces this object. */
+  get branches(): Pick<
+    State['branches'],
+    'get' | 'unresolved' | 'use' | 'limitFor' | 'using' | 'committedBy'
+  > {
+    return this.#state.branches;
+  }
+
   get damagedQueues(): DamagedQueues {
     return new DamagedQueues(this.#state);
   }

@@ -7,7 +7,7 @@ import { queuedBytes } from './checkpoint/stored-page.ts';
 import { readerClientId } from './operations/declared-queue.ts';
 import type { MessageContent } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
-import { countOf } from './operations/submission.ts';
+import { countOf, type TransactedWork } from './operations/submission.ts';
 import type { SharedFilter } from './operations/subscription.ts';
 import { END_MAX } from './queues/durable-queue.ts';
 import type { MessageQueue } from './queues/queue.ts';
@@ -23,7 +23,7 @@ const SETTLED_STEPS = 0.5;
 const SELECTOR_STEPS = 1_000;
 
 export function costOf(op: Op, state: State): number {
-  const { groups, router, sessions, wills } = state;
+  const { branches, groups, router, sessions, wills } = state;
   switch (op.type) {
     case 'publish':
     case 'receive':
@@ -31,10 +31,13 @@ export function costOf(op: Op, state: State): number {
     case 'submit':
       return costOfMessage(op.content, router);
     case 'transact':
-      return op.sends.reduce(
-        (sum, { content }) => sum + costOfMessage(content, router),
-        1 + countOf(op.settles) * SETTLED_STEPS + countOf(op.rejects),
-      );
+    case 'xaPrepare':
+      return costOfWork(op, router);
+    case 'xaResolve': {
+      const branch = branches.get(op.xid);
+      // Its messages count as if the entry had them, because the next checkpoint writes them.
+      return branch?.stage === 'prepared' ? costOfWork(branch, router) + branch.value.length / STEP_BYTES : 1;
+    }
     case 'fireWill': {
       const held = wills.get(op.clientId);
       return held === null ? 1 : costOfMessage({ ...held.will, expiresAt: null }, router);
@@ -77,6 +80,12 @@ export function costOf(op: Op, state: State): number {
 
 const costOfMessage = (content: MessageContent, router: Router): number =>
   1 + router.recipientCount(content.address) + router.selectorStepsFor(content) / SELECTOR_STEPS;
+
+const costOfWork = ({ sends, settles, rejects }: TransactedWork, router: Router): number =>
+  sends.reduce(
+    (sum, { content }) => sum + costOfMessage(content, router),
+    1 + countOf(settles) * SETTLED_STEPS + countOf(rejects),
+  );
 
 const costOfSessionEnd = (session: Session | null): number =>
   (session?.subscriptions.size ?? 0) + costOfEnd(session?.queue);

@@ -14,7 +14,12 @@ import {
   type FailedMessage,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-import { type DeclaredQueue, queueAddress, readerClientId } from './operations/declared-queue.ts';
+import {
+  type DeclaredQueue,
+  QUEUE_PREFIX,
+  queueAddress,
+  readerClientId,
+} from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operations/queue-terms.ts';
@@ -82,6 +87,13 @@ export class DeclaredQueues {
   /** Like `get`, for the queue's address. Messages share that string, whereas a part of it would be hashed each time. */
   at(address: string): DeclaredQueueView | null {
     return this.#byAddress.get(address) ?? null;
+  }
+
+  /** True if the address is that of a queue, but of none that clients can send to. */
+  isMissing(address: string): boolean {
+    if (!address.startsWith(QUEUE_PREFIX)) return false;
+    const found = this.at(address);
+    return found?.settings.readers !== 'clients' || found.origin === 'subscription';
   }
 
   /** Sorted by name. */
@@ -257,7 +269,7 @@ export class DeclaredQueues {
         ? numbers.flatMap((number) => (reader === null ? [] : this.#removeForDeadLetter(reader, number)))
         : group.applyFail(numbers, isFinal);
     // Only an earlier release proposes this for a dead letter.
-    if (!isDeadLetterQueue(name)) this.#addDeadLetters(deadLetters, { queue: name, why, at }, opId);
+    if (!isDeadLetterQueue(name)) this.addDeadLetters(deadLetters, { queue: name, why, at }, opId);
     return true;
   }
 
@@ -266,11 +278,12 @@ export class DeclaredQueues {
     const group = this.#state.groups.at(op.queue);
     if (!group?.declared) return false;
     const letter = { queue: group.declared.name, why: op.why, at: op.at };
-    this.#addDeadLetters(group.applyRequeue(op), letter, opId);
+    this.addDeadLetters(group.applyRequeue(op), letter, opId);
     return true;
   }
 
-  #addDeadLetters(deadLetters: readonly FailedMessage[], letter: DeadLetter, opId: OpId): void {
+  /** Each takes one op ID, from `opId` on. */
+  addDeadLetters(deadLetters: readonly FailedMessage[], letter: DeadLetter, opId: OpId): void {
     if (deadLetters.length === 0) return;
     const exhausted = deadLetters.filter(({ isExhausted }) => isExhausted).length;
     const source = exhausted === 0 ? null : this.get(letter.queue);

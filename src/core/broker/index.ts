@@ -11,6 +11,7 @@
  *     sessions/     what is kept for a client: its queue, its QoS 2 state, its will
  *     groups/       shared subscriptions
  *     consumers/    consumers without a session, and their transactions
+ *     xa/           prepared XA branches, and the outcomes of earlier ones
  *
  * The files of this directory use all of them.
  */
@@ -90,6 +91,7 @@ export {
   dropReasonsOf,
   NO_DROPS,
   SUBSCRIPTION_DROPS,
+  TEMPORARY_DROPS,
   totalOf,
   type DropReason,
   type Drops,
@@ -142,3 +144,7 @@ export type { MessageCopy } from './queues/damaged-messages.ts';
 export { OperationError } from './operations/operation-error.ts';
 export { clientOf, quotedName, summariesOf, type OpSummary } from './op-summary.ts';
 export { settingsOf, withSettings, type QueuePolicy } from './queues/queue-policy.ts';
+export type { BranchTerms, Decision } from './operations/xa-op.ts';
+export { isUnresolved, type UnresolvedBranch } from './xa/branches.ts';
+export { branchBytes, type PreparedBranch } from './xa/stored-branch.ts';
+export { TOO_MANY_BRANCHES } from './xa/two-phase-commit.ts';

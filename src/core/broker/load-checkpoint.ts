@@ -28,6 +28,8 @@ import { retainedFrom } from './retained/retained-store.ts';
 import type { Session } from './sessions/session.ts';
 import { qos2From, sessionFrom, willFrom } from './sessions/stored-session.ts';
 import type { State } from './state.ts';
+import { branchFrom } from './xa/stored-branch.ts';
+import { lockMessages } from './xa/two-phase-commit.ts';
 
 /** Fills an empty state with the data from its checkpoint tracker's reader. `declared`: those of the state. */
 export function restore(state: State, declared: DeclaredQueues): void {
@@ -75,6 +77,9 @@ export function restore(state: State, declared: DeclaredQueues): void {
     required(groups.at(opId)?.durable, 'the queue of stored bounds').deliveryBounds.restore(value),
   );
   eachOf(checkpoints, KINDS.duplicateId, (opId, value) => state.duplicateIds.restore(opId, value));
+  eachOf(checkpoints, KINDS.branch, (opId, value) => state.branches.restore(branchFrom(opId, value)));
+  for (const branch of state.branches.unresolved())
+    if (branch.stage === 'prepared') lockMessages(state, branch);
   eachOf(checkpoints, KINDS.time, (_, value) => time.restore(timeFrom(value)));
   for (const kind of Object.values(ACCESS_KINDS))
     eachOf(checkpoints, kind, (opId, value) => access.restore(kind, opId, value));

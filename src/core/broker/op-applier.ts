@@ -15,6 +15,7 @@ import type { RouteResult } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 import { Submissions } from './submissions.ts';
+import { TwoPhaseCommit } from './xa/two-phase-commit.ts';
 
 type SessionOp = Extract<
   Op,
@@ -44,6 +45,7 @@ const REFUSED: OpOutcome = { type: 'refused' };
 
 export class OpApplier {
   readonly #state: State;
+  readonly #xa: TwoPhaseCommit;
   readonly queues: DeclaredQueues;
   readonly overflow: OverflowForecast;
   readonly submissions: Submissions;
@@ -52,6 +54,7 @@ export class OpApplier {
     this.#state = state;
     this.queues = new DeclaredQueues(state);
     this.submissions = new Submissions(state, this.queues);
+    this.#xa = new TwoPhaseCommit(state, this.queues, this.submissions);
     this.overflow = new OverflowForecast(state, this.submissions);
   }
 
@@ -66,6 +69,11 @@ export class OpApplier {
         return this.submissions.submit(op, opId);
       case 'transact':
         return this.submissions.transact(op, opId);
+      case 'xaJoin':
+      case 'xaPrepare':
+      case 'xaResolve':
+      case 'xaForget':
+        return this.#xa.apply(op, opId);
       case 'openSession':
         return this.#openSession(op, opId);
       case 'closeSession':

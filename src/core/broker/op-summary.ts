@@ -39,7 +39,10 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'send':
       return [messageFor(QUEUE_PREFIX + op.name)];
     case 'transact':
+    case 'xaPrepare':
       return transacted(op, broker);
+    case 'xaResolve':
+      return one('command', `${op.decision === 'commit' ? 'commit' : 'roll back'} the XA branch ${op.xid}`);
     case 'fireWill':
       return one('message', `the will of client ${quotedName(op.clientId)}`);
     case 'settle':
@@ -86,6 +89,8 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'recall':
     case 'release':
     case 'reserve':
+    case 'xaForget':
+    case 'xaJoin':
       return [];
     default:
       return unreachable(op);

@@ -14,7 +14,7 @@ import type { SharedFilter } from './operations/subscription.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import type { Recipients } from './route-cache.ts';
 import type { State } from './state.ts';
-import type { Submissions } from './submissions.ts';
+import type { SpaceRequest, Submissions } from './submissions.ts';
 
 /** Drops for each queue that count as a part of adding a message. */
 const USUAL_DROPS = 2;
@@ -112,7 +112,13 @@ export class OverflowForecast {
       case 'submit':
         return this.#roughDrops(op.content, pendingBytes);
       case 'transact':
-        return op.sends.reduce((sum, { content }) => sum + this.#roughDrops(content, pendingBytes), 0);
+      case 'xaResolve':
+        return (
+          this.#workOf(op)?.sends.reduce(
+            (sum, { content }) => sum + this.#roughDrops(content, pendingBytes),
+            0,
+          ) ?? null
+        );
       case 'send':
       case 'fireWill':
         return Infinity;
@@ -154,7 +160,8 @@ export class OverflowForecast {
           add(group, message);
     }
     // A transaction makes space by itself where it consumes, and needs these messages to be there.
-    for (const { queue } of op.type === 'transact' ? [...op.settles, ...op.rejects] : []) {
+    const work = this.#workOf(op);
+    for (const { queue } of work === null ? [] : [...work.settles, ...work.rejects]) {
       const group = this.#state.groups.at(queue);
       if (group !== null) additions.delete(group);
     }
@@ -165,8 +172,8 @@ export class OverflowForecast {
   #routesOf(op: Op): Iterable<Readonly<{ message: Message; recipients: Recipients }>> {
     const { router, sessions, wills } = this.#state;
     router.selectors.renew();
-    if (op.type === 'submit' || op.type === 'transact') {
-      const work = op.type === 'submit' ? { sender: op.sender, sends: [op], settles: [], rejects: [] } : op;
+    const work = op.type === 'submit' ? { sender: op.sender, sends: [op] } : this.#workOf(op);
+    if (work !== null) {
       const planned = this.#submissions.plan(work, NO_OP_ID);
       return planned instanceof Map ? planned.values() : [];
     }
@@ -182,6 +189,11 @@ export class OverflowForecast {
     // A will gets its times only when it is applied, and a selector may read them.
     const groups = recipients.groups.filter(({ filter }) => will === undefined || filter === null);
     return [{ message, recipients: { sessions: recipients.sessions, groups } }];
+  }
+
+  /** Returns null unless the operation commits a transaction. */
+  #workOf(op: Op): Required<Omit<SpaceRequest, 'from'>> | null {
+    return op.type === 'transact' ? op : this.#state.branches.committedBy(op);
   }
 
   #queueNamed(name: string): Subscriber | null {

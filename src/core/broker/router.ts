@@ -31,7 +31,7 @@ import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
-import { dropReason, isFullFor, makeSpace, type PlannedSpace } from './queues/overflow.ts';
+import { dropReason, isFullFor, makeSpace, type Limits, type PlannedSpace } from './queues/overflow.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { RouteCache, type Recipient, type Recipients } from './route-cache.ts';
 import type { Session } from './sessions/session.ts';
@@ -295,6 +295,14 @@ export class Router {
     return this.fanOut(message, { sessions, groups, undecided: all.undecided }, null);
   }
 
+  /** Routes a message that was accepted earlier. A full queue that would refuse it takes it above its limits. */
+  routeOverfilling(message: Message, container: string): void {
+    // Its selectors were within their limit, so other messages of the entry must not use up its budget.
+    this.selectors.renew();
+    const recipients = this.selectors.select(this.#recipientsOf(message.address, null), message, container);
+    this.fanOut(message, recipients, null, 'overfill');
+  }
+
   /**
    * Delivers a retained message to a new subscriber. If the session's queue is full and refuses messages, the
    * message is dropped and the queue stays as it is, because the publisher can't be told. Source:
@@ -321,7 +329,12 @@ export class Router {
   }
 
   /** Gives the message to recipients that don't refuse it. */
-  fanOut(message: Message, { sessions, groups, undecided }: Recipients, from: string | null): RouteResult {
+  fanOut(
+    message: Message,
+    { sessions, groups, undecided }: Recipients,
+    from: string | null,
+    limits: Limits = 'keep',
+  ): RouteResult {
     this.observer?.(
       message,
       groups.flatMap(({ declared }) => declared?.name ?? []),
@@ -329,9 +342,10 @@ export class Router {
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
       if (session.declared !== null && session.clientId === from) continue;
-      this.#deliver(session, message, { granted: qos, isRetained: isAsPublished && message.isRetained, ids });
+      const isRetained = isAsPublished && message.isRetained;
+      this.#deliver(session, message, { granted: qos, isRetained, ids }, false, limits);
     }
-    for (const group of groups) group.route(message);
+    for (const group of groups) group.route(message, null, limits);
     if (undecided !== undefined)
       for (const { declared } of undecided)
         this.#drops.count(declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
@@ -388,13 +402,15 @@ export class Router {
     message: Message,
     { granted, isRetained, ids }: Readonly<{ granted: Qos }> & Omit<TransientDelivery, 'message'>,
     mustBuffer = false,
+    limits: Limits = 'keep',
   ): void {
     const { declared } = session;
     // The other server never gets a message without an op ID.
     if (declared !== null && message.opId === NO_OP_ID) return;
     const qos = declared?.settings.qos ?? lowerQos(granted, message.qos);
     if (qos !== 0) {
-      if (!this.#makeSpaceInSession(session, message)) return;
+      const overfills = limits === 'overfill' && mayRefuse(session, qos);
+      if (!overfills && !this.#makeSpaceInSession(session, message)) return;
       session.queue.add(message, { qos, isRetained, ids });
     } else if (session.isAttached) {
       if (mustBuffer) session.pendingQos0.push({ message, isRetained, ids });

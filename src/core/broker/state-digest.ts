@@ -23,6 +23,7 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
   digest.add(stateKey('time', NO_OP_ID), timeValue(state.time.latest));
   for (const { key, value } of state.access.entries()) digest.add(key, value);
   for (const { key, value } of state.duplicateIds.entries()) digest.add(key, value);
+  for (const { key, value } of state.branches.entries()) digest.add(key, value);
   for (const session of state.sessions.all()) {
     const opId = sessionOpId(session);
     digest.add(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));

@@ -14,11 +14,14 @@ import type { MessageContent } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { subscriptionKey } from './operations/subscription.ts';
 import type { State } from './state.ts';
+import { preparedBytes } from './xa/stored-branch.ts';
 
 /** A will of this size is a part of its connection, so that a device can always return. */
 const SMALL_WILL_BYTES = 1024;
 /** A session may always have this many unfinished handshakes, so that its messages with QoS 2 go on. */
 const HANDSHAKES_MIN = 1024;
+/** XA branches may always have this much together, so that their consumers go on. */
+const PREPARED_BYTES_MIN = 1024 * 1024;
 
 type Retainable = Pick<MessageContent, 'address' | 'payload' | 'properties' | 'isRetained'>;
 
@@ -57,7 +60,7 @@ export class StateMemory {
 
   /**
    * Returns the memory that the operation would add now. It leaves out what must go on in any case and has a limit of its
-   * own: failure counts, dead-letter queues, and the IDs with which clients send again after a failover.
+   * own: failure counts, dead-letter queues, the outcomes of XA branches, and the IDs with which clients send again after a failover.
    */
   growthOf(op: Op): number {
     const { access, duplicateIds, sessions } = this.#state;
@@ -65,6 +68,11 @@ export class StateMemory {
     if (op.type === 'submit') return duplicateIds.growthOf(op, op.at);
     if (op.type === 'transact')
       return op.sends.reduce((sum, one) => sum + duplicateIds.growthOf(one, op.at), 0);
+    if (op.type === 'xaPrepare') {
+      const bytes = preparedBytes(op);
+      const ids = op.sends.reduce((sum, one) => sum + duplicateIds.growthOf(one, op.at), 0);
+      return ids + (this.#state.branches.use.bytes + bytes > PREPARED_BYTES_MIN ? bytes : 0);
+    }
     if (op.type === 'receive') {
       const handshakes = sessions.get(op.clientId)?.qos2.received.size ?? 0;
       return this.#ofMessage(op) + (handshakes < HANDSHAKES_MIN ? 0 : HANDSHAKE_BYTES);

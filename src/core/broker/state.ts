@@ -17,6 +17,7 @@ import { Router } from './router.ts';
 import { DurableSessions } from './sessions/durable-sessions.ts';
 import { Wills } from './sessions/wills.ts';
 import { FilterTree } from './topics/filter-tree.ts';
+import { Branches } from './xa/branches.ts';
 
 export type State = Readonly<{
   checkpoints: CheckpointTracker;
@@ -25,6 +26,7 @@ export type State = Readonly<{
   wills: Wills;
   time: PairTime;
   duplicateIds: DuplicateIds;
+  branches: Branches;
   access: AccessState;
   ready: ReadyMembers;
   locals: LocalQueues;
@@ -60,6 +62,7 @@ export function emptyState(
     wills: new Wills(checkpoints),
     time: new PairTime(checkpoints),
     duplicateIds: new DuplicateIds(checkpoints),
+    branches: new Branches(checkpoints),
     access: new AccessState(checkpoints),
     ready,
     locals,

@@ -5,7 +5,6 @@
 import { queuedBytes } from './checkpoint/stored-page.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { isDeadLetterQueue } from './operations/dead-letters.ts';
-import { QUEUE_PREFIX } from './operations/declared-queue.ts';
 import { Message, NO_OP_ID, type MessageContent, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import type {
@@ -158,10 +157,10 @@ export class Submissions {
   }
 
   #removalsOf(op: Op): readonly (readonly [MessageQueue | undefined, readonly number[]])[] {
-    const { sessions, groups } = this.#state;
+    const { sessions, groups, branches } = this.#state;
     if (op.type === 'settle') return [[sessions.get(op.clientId)?.queue, op.numbers]];
     if (op.type === 'settleShared') return [[groups.at(op.group)?.durable?.queue, op.numbers]];
-    const lists = op.type === 'transact' ? op.settles : [];
+    const lists = (op.type === 'transact' ? op : branches.committedBy(op))?.settles ?? [];
     return lists.map(({ queue, numbers }) => [groups.at(queue)?.durable?.queue, numbers]);
   }
 
@@ -206,11 +205,7 @@ export class Submissions {
   /** Returns why waiting for space would not help the message; null if it may. */
   #whyNever(message: Message): Rejection | null {
     const { address } = message;
-    if (address.startsWith(QUEUE_PREFIX)) {
-      const found = this.#queues.at(address);
-      if (found?.settings.readers !== 'clients' || found.origin === 'subscription')
-        return rejected('unknown', message);
-    }
+    if (this.#queues.isMissing(address)) return rejected('unknown', message);
     // With QoS 0 no sender is told, so the queue drops and counts it.
     return message.qos > 0 && this.#queues.isTooLarge(address, message.bytes)
       ? rejected('tooLarge', message)

@@ -50,6 +50,7 @@ export const FORMATS: FormatTable = {
     ...operationsOf('queuePause', 'pauseQueue'),
     ...operationsOf('inheritedSettings', 'configureQueue'),
     ...operationsOf('deliveryBounds', 'boundDeliveries'),
+    ...operationsOf('xa', 'xaJoin', 'xaPrepare', 'xaResolve', 'xaForget'),
   },
 };
 

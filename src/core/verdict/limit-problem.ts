@@ -35,6 +35,12 @@ const RETAINED = {
   command: 'lockstep retained list',
 } as const;
 
+const BRANCHES = {
+  holder: 'of the client',
+  todo: 'let their transaction managers finish them',
+  command: 'lockstep transaction list',
+} as const;
+
 const WORDS: Readonly<Record<PairLimit, Words>> = {
   'mqtt.connectionsMax': {
     what: 'connections',
@@ -85,6 +91,8 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
     todo: 'consume or delete the failed messages and dead letters',
     command: 'lockstep queue list',
   },
+  xaBranches: { what: 'prepared XA branches', ...BRANCHES },
+  xaBranchesBytes: { what: 'size of prepared XA branches', isBytes: true, ...BRANCHES },
   users: {
     what: 'users',
     holder: 'named',

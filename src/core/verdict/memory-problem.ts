@@ -37,6 +37,11 @@ const KINDS: Readonly<Record<StateKind, readonly [one: string, many: string, tod
     'users and rules',
     'remove unused users and rules with `lockstep user remove` and `lockstep rule remove`',
   ],
+  xaBranches: [
+    'XA branch',
+    'XA branches',
+    'let the transaction managers finish the branches that `lockstep transaction list` shows',
+  ],
 };
 
 export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording {

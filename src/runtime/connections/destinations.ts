@@ -6,6 +6,9 @@
  */
 import type { VirtualTopics } from '../../base/index.ts';
 import type {
+  BranchTerms,
+  Op,
+  PreparedBranch,
   ConsumerOptions,
   DeclaredQueueView,
   QueueConsumer,
@@ -80,6 +83,8 @@ export interface Transaction {
    * immediate if nothing is proposed; call `deliverReady` then.
    */
   commit(sender: Sender, done: (outcome: SubmitOutcome) => void, terms?: CommitTerms): void;
+  /** Call this when its prepared branch is committed, and `deliverReady` then. */
+  committed(): void;
   /** Rejects the commit if it waits or would have to. Call `deliverReady` then. */
   stopWaiting(): void;
   /**
@@ -173,12 +178,23 @@ export interface Destinations {
   /** Returns what to submit instead of a delayed message for a topic, so that it is published when it is due. */
   publishLater(submission: Submission, container: string): Submission;
   beginTransaction(terms?: TransactionTerms): Transaction;
+  /** Proposes to end a prepared branch. `done` learns if this was its first outcome. `session`: as in `Sender`. */
+  resolve(
+    branch: PreparedBranch,
+    terms: Resolution,
+    done: (isFirst: boolean) => void,
+    session?: object,
+  ): void;
 }
 
 export type CommitTerms = Readonly<{
   /** A transaction that has received messages waits this long for a full queue, so that they keep their order. */
   waitMs?: number;
+  /** Only prepares it, as this XA branch. If that is accepted, `committed` or `rollback` must follow. */
+  branch?: BranchTerms | undefined;
   onWait?: ((full: Rejection) => void) | undefined;
   /** Words the rejection. If it `isPermanent`, it counts as a failure of the messages that were received. */
   explain?: (outcome: Rejection) => Readonly<{ text: string; isPermanent: boolean }>;
 }>;
+
+export type Resolution = Pick<Extract<Op, { type: 'xaResolve' }>, 'decision' | 'isHeuristic' | 'keepsSends'>;

@@ -21,6 +21,7 @@ export {
   type DestinationRefusal,
   type Destinations,
   type CommitTerms,
+  type Resolution,
   type OpenCallbacks,
   type QueueHandle,
   type SubscriptionName,

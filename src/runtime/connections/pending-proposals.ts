@@ -20,7 +20,10 @@ export type PendingProposalsDeps = Readonly<{
 }>;
 
 const isRemoval = (op: Op): boolean =>
-  op.type === 'settle' || op.type === 'settleShared' || (op.type === 'transact' && op.settles.length > 0);
+  op.type === 'settle' ||
+  op.type === 'settleShared' ||
+  op.type === 'xaResolve' ||
+  (op.type === 'transact' && op.settles.length > 0);
 
 export class PendingProposals {
   /** As in `Proposals`, but they split long operations, and do nothing while this server is not active. */

@@ -1,5 +1,5 @@
 /**
- * Commits an open transaction as one operation, unless applying it would keep the servers busy for too long. A rejected
+ * Commits or prepares an open transaction as one operation, unless applying it would keep the servers busy for too long. A rejected
  * operation changes nothing, so it goes back to the gate if a queue was full, and is proposed again without the replies to
  * a temporary queue that has ended.
  */
@@ -9,6 +9,7 @@ import {
   OpenTransaction,
   queueAddress,
   SELECTOR_STEPS_MAX,
+  TOO_MANY_BRANCHES,
   type Rejection,
   type Sender,
   type Submission,
@@ -30,7 +31,7 @@ const NOTHING_TO_COMMIT: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 
 type Work = TransactedWork & Readonly<{ sender: Sender }>;
 type Finish = (outcome: SubmitOutcome) => void;
-type Commit = Readonly<{ work: Work; finish: Finish; onWait: CommitTerms['onWait'] }>;
+type Commit = Readonly<{ work: Work; finish: Finish } & Pick<CommitTerms, 'onWait' | 'branch'>>;
 
 export class BrokerTransaction extends OpenTransaction implements Transaction {
   readonly #context: ConnectionContext;
@@ -60,11 +61,11 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     this.#droppedReplies += 1;
   }
 
-  commit(sender: Sender, done: Finish, { waitMs = 0, onWait, explain }: CommitTerms = {}): void {
+  commit(sender: Sender, done: Finish, { waitMs = 0, onWait, explain, branch }: CommitTerms = {}): void {
     const { broker, clock, spaceGate } = this.#context;
     const finish = (outcome: SubmitOutcome): void => {
       if (outcome.type === 'accepted') {
-        this.committed();
+        if (branch === undefined) this.committed();
         broker.drops.count(DROP_ACCOUNTS.temporary, 'deleted', this.#droppedReplies);
       } else {
         const refusal = explain?.(outcome);
@@ -72,14 +73,15 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
       }
       done(outcome);
     };
-    const work = this.prepare();
+    const work = this.takeWork();
     if (work === null) return finish(MESSAGE_GONE);
-    if (work.sends.length + work.settles.length + work.rejects.length === 0) return finish(NOTHING_TO_COMMIT);
+    const isEmpty = work.sends.length + work.settles.length + work.rejects.length === 0;
+    if (isEmpty && branch === undefined) return finish(NOTHING_TO_COMMIT);
     const why = this.#exceededLimit(work);
     if (why !== null) return finish({ type: 'rejected', why, address: '' });
     // Only its outcomes are left.
     if (this.size > 0 || this.#alwaysWaits) this.#waitsUntil = clock.now() + waitMs;
-    const commit = { work: { sender, ...work }, finish, onWait };
+    const commit = { work: { sender, ...work }, finish, onWait, branch };
     const current = this.#withCurrentIds(commit.work);
     const full = spaceGate.whyFull(current);
     if (full === null) this.#propose(commit, current);
@@ -93,10 +95,20 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
 
   /** `current`: its work with the current IDs. */
   #propose(commit: Commit, current = this.#withCurrentIds(commit.work)): void {
-    const { work, finish } = commit;
-    const op = { type: 'transact', at: this.#context.pairClock.now(), ...current } as const;
+    const { work, finish, branch } = commit;
+    const { broker, pairClock, whyNoMemory } = this.#context;
+    const at = pairClock.now();
+    const op = branch
+      ? ({ type: 'xaPrepare', at, ...branch, ...current } as const)
+      : ({ type: 'transact', at, ...current } as const);
+    if (op.type === 'xaPrepare') {
+      const limit = broker.branches.limitFor(op);
+      if (limit !== null) broker.refusingLimits.add(limit);
+      if ((limit ?? whyNoMemory(op)) !== null) return finish(TOO_MANY_BRANCHES);
+    }
     this.#beforePropose(work.sends);
-    proposeSends(this.#context, op, work.sends, (outcome) => {
+    // Salvage knows the attempts to prepare a branch by their XID.
+    proposeSends(this.#context, op, branch ? [] : work.sends, (outcome) => {
       if (outcome.type === 'accepted') {
         if (outcome.duplicates > 0) this.#duplicates.report(work.sender, work.sends, outcome.duplicates);
         return finish(outcome);

@@ -4,6 +4,7 @@ import {
   isDeadLetterQueue,
   sourceQueueOf,
   SUBSCRIPTION_DROPS,
+  TEMPORARY_DROPS,
   type Broker,
   type DeclaredQueue,
   type QueueOrigin,
@@ -20,7 +21,7 @@ export const TEMPORARY_PREFIX = 'temp/';
  * The names under which drops are counted that no listed queue can show: those of all temporary queues, and those of
  * subscriptions that have ended or are not durable. No queue can have these names.
  */
-export const DROP_ACCOUNTS = { subscription: SUBSCRIPTION_DROPS, temporary: 'temp/#' } as const;
+export const DROP_ACCOUNTS = { subscription: SUBSCRIPTION_DROPS, temporary: TEMPORARY_DROPS } as const;
 
 /** Returns the account of a subscription, a temporary queue or their dead letters, even after their end; otherwise null. */
 export function dropAccountOf(queue: string, queues: Pick<Broker['queues'], 'get'>): string | null {

@@ -20,6 +20,8 @@ import {
   type ConsumerOptions,
   type DeclaredQueue,
   type DeclaredQueueView,
+  type OpOutcome,
+  type PreparedBranch,
   type QueueConsumer,
   type QueuePolicy,
   type Rejection,
@@ -38,13 +40,14 @@ import {
   type MqttOptions,
   type OpenCallbacks,
   type QueueHandle,
+  type Resolution,
   type SubscriptionName,
   type TopicSelection,
   type Transaction,
   type TransactionTerms,
 } from '../connections/index.ts';
 import { BrokerTransaction } from './broker-transaction.ts';
-import { proposeSends } from './refused-sends.ts';
+import { proposeSends, storeDirectBefore } from './refused-sends.ts';
 import {
   automaticQueue,
   dropAccountOf,
@@ -131,7 +134,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       ...deps,
       context,
       changes: this.#changes,
-      isHeld: (name) => [...(this.#uses.get(name) ?? [])].some(({ keeps }) => keeps),
+      isHeld: (name) =>
+        [...(this.#uses.get(name) ?? [])].some(({ keeps }) => keeps) || this.#whyPrepared(name) !== null,
       abandon: (name) => {
         const names = [name, deadLetterQueueOf(name)];
         for (const one of names) this.#abandoned.add(one);
@@ -319,7 +323,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
           ? (this.#whyNoMore('subscription') ?? this.#whyNoMemory(wanted))
           : (this.#whyNotOwner(found, subscription) ??
             whyOtherKind(found, isShared) ??
-            whyInUse(uses, isShared, isSame));
+            whyInUse(uses, isShared, isSame) ??
+            (isSame ? null : this.#whyPrepared(found.name)));
       const whyNot = refusal ?? (isSame ? null : this.admitSelector(subscription.selector, 'revised'));
       if (whyNot !== null) return callbacks.done(whyNot);
       if (
@@ -359,7 +364,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const found = this.#queueOf(name);
       if (found === null) return done(refusals.noSubscription());
       const refusal =
-        this.#whyNotOwner(found, subscription) ?? (this.#uses.has(name) ? refusals.inUse() : null);
+        this.#whyNotOwner(found, subscription) ??
+        (this.#uses.has(name) ? refusals.inUse() : this.#whyPrepared(name));
       if (refusal !== null) return done(refusal);
       this.remove(name, () => done(null));
     });
@@ -413,6 +419,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       )
         return done(refusals.managed());
       if (this.#context.broker.queues.readersOf(name).length > 0) return done(refusals.hasConsumers());
+      const prepared = this.#whyPrepared(name);
+      if (prepared !== null) return done(prepared);
       this.#changes.end(name, { type: 'endQueue', name });
       this.#changes.whenSettled(name, () => done(null));
     });
@@ -489,6 +497,26 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return new BrokerTransaction(this.#context, this.#duplicates, terms, this.#restoreEvicted);
   }
 
+  resolve(
+    { xid, sender, sends }: PreparedBranch,
+    terms: Resolution,
+    done: (isFirst: boolean) => void,
+    session?: object,
+  ): void {
+    const { pairClock, propose } = this.#context;
+    storeDirectBefore(this.#context, sends);
+    const resolved = (outcome: OpOutcome): void => {
+      if (outcome.type === 'accepted' && outcome.duplicates > 0)
+        this.#duplicates.report(sender, sends, outcome.duplicates);
+      done(outcome.type === 'accepted');
+    };
+    propose(
+      { type: 'xaResolve', xid, sends: sends.length, at: pairClock.now(), ...terms },
+      resolved,
+      session,
+    );
+  }
+
   /** A message may have waited, or been in an open transaction, while its empty queue was evicted. */
   readonly #restoreEvicted = (sends: readonly Submission[]): void => {
     if (!this.#unused.hasEvicted) return;
@@ -501,6 +529,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   #queueOf(name: string): DeclaredQueueView | null {
     return this.#context.broker.queues.get(name);
+  }
+
+  /** Returns null unless a prepared XA branch needs the queue. */
+  #whyPrepared(name: string): DestinationRefusal | null {
+    const found = this.#queueOf(name);
+    const branch = found && this.#context.broker.branches.using(found);
+    return branch && refusals.prepared(branch.xid);
   }
 
   #policyOf(queue: DeclaredQueue | null): QueuePolicy {

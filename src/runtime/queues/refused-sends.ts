@@ -3,7 +3,13 @@
  * its outcome, so salvage could not tell a repeat from a second message with the same bytes. Source: PROTOCOL.md §2 Tail.
  */
 import { assert } from '../../base/index.ts';
-import { repeatNotice, type Op, type OpOutcome, type SubmitOutcome } from '../../core/broker/index.ts';
+import {
+  repeatNotice,
+  type Op,
+  type OpOutcome,
+  type Submission,
+  type SubmitOutcome,
+} from '../../core/broker/index.ts';
 import type { ConnectionContext } from '../connections/index.ts';
 
 /** The time of each message's last refused attempt. */
@@ -11,18 +17,13 @@ const refusedAt = new WeakMap<object, number>();
 
 /** `origins`: for each message, an object that is the same in all its attempts. Repeats must come first. */
 export function proposeSends(
-  { broker: { groupDispatch }, mayPropose, pairClock, propose }: ConnectionContext,
-  op: Extract<Op, { type: 'submit' | 'transact' }>,
+  context: ConnectionContext,
+  op: Extract<Op, { type: 'submit' | 'transact' | 'xaPrepare' }>,
   origins: readonly object[],
   done: (outcome: SubmitOutcome) => void,
 ): void {
-  // Messages that were delivered directly must not end up behind these, in case they return to their queue.
-  const hadDirect =
-    op.type === 'submit'
-      ? groupDispatch.storeDirect(op.content.address)
-      : op.sends.filter(({ content }) => groupDispatch.storeDirect(content.address)).length > 0;
-  if (hadDirect)
-    for (const earlier of groupDispatch.takeOps(mayPropose, () => pairClock.now())) propose(earlier, null);
+  const { propose } = context;
+  storeDirectBefore(context, op.type === 'submit' ? [op] : op.sends);
   const [first] = origins;
   const at = first === undefined ? undefined : refusedAt.get(first);
   if (at !== undefined) {
@@ -35,4 +36,15 @@ export function proposeSends(
     done(outcome);
   };
   propose(op, committed, op.sender.session);
+}
+
+/** Messages that were delivered directly must not end up behind these, in case they return to their queue. */
+export function storeDirectBefore(
+  { broker: { groupDispatch }, mayPropose, pairClock, propose }: ConnectionContext,
+  sends: readonly Submission[],
+): void {
+  let hadDirect = false;
+  for (const { content } of sends) hadDirect = groupDispatch.storeDirect(content.address) || hadDirect;
+  if (hadDirect)
+    for (const earlier of groupDispatch.takeOps(mayPropose, () => pairClock.now())) propose(earlier, null);
 }

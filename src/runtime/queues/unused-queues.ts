@@ -33,7 +33,7 @@ export type UnusedQueuesDeps = Readonly<{
   resolver: SettingsResolver;
   autoQueues: AutoQueueOptions;
   mqtt: Pick<MqttOptions, 'sessionExpiryMax'>;
-  /** Returns true if a link keeps the queue. */
+  /** Returns true if a link or an XA branch keeps the queue. */
   isHeld: (name: string) => boolean;
   /** Deletes the queue with its messages and dead letters, and counts them. */
   abandon: (name: string) => void;

@@ -1,6 +1,6 @@
 /** Finds out how much of each limit of the whole pair is in use, and by whom. */
 import { LIMITS, type PairLimit } from '../../base/index.ts';
-import { type Broker, type DeclaredQueueView } from '../../core/broker/index.ts';
+import { branchBytes, type Broker, type DeclaredQueueView } from '../../core/broker/index.ts';
 import type { AcceptLimits } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
@@ -97,6 +97,16 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     max: LIMITS.allAnnotationsBytes,
     used: null,
     shares: () => broker.groupDispatch.sizesOf('annotations'),
+  }),
+  xaBranches: ({ broker: { branches } }) => ({
+    max: LIMITS.xaBranches,
+    used: branches.use.count,
+    shares: () => sharesOf(branches.unresolved(), ({ clientId }) => [clientId, 1]),
+  }),
+  xaBranchesBytes: ({ broker: { branches } }) => ({
+    max: LIMITS.xaBranchesBytes,
+    used: branches.use.bytes,
+    shares: () => sharesOf(branches.unresolved(), (branch) => [branch.clientId, branchBytes(branch)]),
   }),
   users: ({ broker: { access } }) => ({
     max: LIMITS.users,

@@ -121,6 +121,7 @@ const submission = {
     fc.record({ kind: fc.constantFrom('resend', 'explicit'), text: fc.constantFrom('1', '2') }),
   ),
 };
+const xid = fc.constantFrom('1:0a:01', '1:0b:');
 const queued = { queue: place, numbers };
 const why = fc.constantFrom('', 'too long');
 /** An empty map of AMQP. */
@@ -215,6 +216,32 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
       rejects: rarely(fc.record({ ...queued, why, annotations })),
     },
   ],
+  xaJoin: [1, { xid }],
+  xaPrepare: [
+    3,
+    {
+      xid,
+      user,
+      request: fc.nat(1),
+      sender,
+      at,
+      sends: few(fc.record(submission)),
+      settles: rarely(fc.record(queued)),
+      rejects: fc.constant([]),
+    },
+  ],
+  xaResolve: [
+    3,
+    {
+      xid,
+      decision: fc.constantFrom('commit', 'rollback'),
+      isHeuristic: fc.boolean(),
+      sends: fc.constantFrom(0, 2, 2),
+      keepsSends: fc.boolean(),
+      at,
+    },
+  ],
+  xaForget: [1, { xid }],
 };
 
 export const op = fc.oneof(

@@ -37,6 +37,7 @@
  *                                             priorities.ts); no key if all messages have had the default
  *    19 deliveryBounds queue's op ID           list of u64, one for each priority (see delivery-bounds.ts); since store
  *                                             format 6
+ *    20 branch      op ID                     an XA branch (see stored-branch.ts); since store format 7
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
@@ -77,6 +78,7 @@ export const KINDS = {
   duplicateId: 15,
   priorities: 18,
   deliveryBounds: 19,
+  branch: 20,
 } as const;
 
 type Kind = keyof typeof KINDS;

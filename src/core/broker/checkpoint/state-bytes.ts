@@ -55,6 +55,7 @@ export class StateBytes {
     queues: { count: 0, bytes: 0 },
     durableSubscriptions: { count: 0, bytes: 0 },
     failures: { count: 0, bytes: 0 },
+    xaBranches: { count: 0, bytes: 0 },
   };
 
   get kinds(): Readonly<Record<Kind, StateUse>> {

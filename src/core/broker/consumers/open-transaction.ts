@@ -59,7 +59,7 @@ export class OpenTransaction {
    * Returns the work to propose; null if a consumer's end has requeued one of its messages. Call `committed` or
    * `rollback` afterwards.
    */
-  prepare(): TransactedWork | null {
+  takeWork(): TransactedWork | null {
     if ([...this.#outcomes.keys()].some(({ stage }) => stage !== 'transacted')) return null;
     const settled = new Map<DurableQueue, number[]>();
     const rejects: TransactedWork['rejects'][number][] = [];

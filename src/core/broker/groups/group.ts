@@ -32,7 +32,7 @@ import { DurableQueue } from '../queues/durable-queue.ts';
 import type { IdIndexes } from '../queues/id-index.ts';
 import { hasFailedTooOften } from '../queues/failure-reports.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
+import { dropReason, isFullFor, makeSpace, type Limits } from '../queues/overflow.ts';
 import type { PolicySource, QueuePolicy } from '../queues/queue-policy.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
 import { MemberDeliveries, type UnackedDelivery, type GroupMember } from '../queues/unacked-deliveries.ts';
@@ -251,7 +251,7 @@ export class Group implements DispatchableGroup {
   }
 
   /** Queues or passes on a message for one of the members. `annotations`: those of a new dead letter. */
-  route(message: Message, annotations: Uint8Array | null = null): void {
+  route(message: Message, annotations: Uint8Array | null = null, limits: Limits = 'keep'): void {
     const { declared } = this;
     const qos = declared?.settings.qos ?? (this.#isForConsumers ? 1 : message.qos);
     const isWanted =
@@ -267,6 +267,10 @@ export class Group implements DispatchableGroup {
     const durable = this.#acceptingQueue;
     const source = durable?.source ?? this.#local;
     const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
+    if (limits === 'overfill' && durable !== null && bounds.whenFull === 'refuse') {
+      durable.add(message, qos);
+      return this.dispatcher.onMessageAdded();
+    }
     // A will or a message with QoS 0 has no publisher that could be told of a refusal.
     if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(source.queue, bounds, message))
       return this.countDropped(message, 1);
@@ -324,6 +328,13 @@ export class Group implements DispatchableGroup {
     // Expired messages behind these were waiting for this commit.
     this.dispatcher.onMessageAdded();
     this.#retire();
+  }
+
+  /** Frees the messages of an XA branch that is rolled back. Called when the operation is committed. */
+  applyUnlock(numbers: readonly number[]): void {
+    const { source } = required(this.#durable, 'the queue whose messages are unlocked');
+    for (const number of numbers) source.unlock(number);
+    this.#context.busy(this.dispatcher);
   }
 
   /**

@@ -246,7 +246,8 @@ export class Groups implements GroupDispatch {
       else if (group.durable !== null) {
         group.durable.source.onClaim();
         // Its waits for redelivery are restored even without a consumer, for the status.
-        if (group.durable.failures.size > 0) this.#context.busy(group.dispatcher);
+        if (group.durable.failures.size + group.durable.source.locked > 0)
+          this.#context.busy(group.dispatcher);
       }
     }
   }

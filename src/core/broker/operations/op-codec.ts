@@ -44,6 +44,10 @@
  *    48 pauseQueue   name, u8 1: paused; since journal format 5, like 49
  *    49 configureQueue as 24, terms
  *    50 boundDeliveries op ID of the queue, list of u64; since journal format 6
+ *    51 xaJoin       xid; since journal format 7, like 52 to 54
+ *    52 xaPrepare    see xa-op.ts
+ *    53 xaResolve    see xa-op.ts
+ *    54 xaForget     xid
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -74,6 +78,7 @@ import {
   encodeWork,
 } from './submission.ts';
 import { decodeFilter, decodeSubscription, encodeFilter, encodeSubscription } from './subscription.ts';
+import { decodeXaOp, encodeXaOp } from './xa-op.ts';
 
 const KINDS = {
   publish: 1,
@@ -115,6 +120,10 @@ const KINDS = {
   pauseQueue: 48,
   configureQueue: 49,
   boundDeliveries: 50,
+  xaJoin: 51,
+  xaPrepare: 52,
+  xaResolve: 53,
+  xaForget: 54,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -218,6 +227,11 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       encodeSender(writer, op.sender);
       encodeWork(writer.u64(op.at), op);
       return;
+    case 'xaJoin':
+    case 'xaPrepare':
+    case 'xaResolve':
+    case 'xaForget':
+      return encodeXaOp(writer, op);
     case 'requeue':
       encodeOpId(writer, op.queue);
       writeNumbers(writer, op.numbers);
@@ -388,6 +402,14 @@ function decodeOp(reader: ByteReader): Op {
     }
     case KINDS.transact:
       return { type: 'transact', sender: decodeSender(reader), at: reader.u64(), ...decodeWork(reader) };
+    case KINDS.xaJoin:
+      return decodeXaOp(reader, 'xaJoin');
+    case KINDS.xaPrepare:
+      return decodeXaOp(reader, 'xaPrepare');
+    case KINDS.xaResolve:
+      return decodeXaOp(reader, 'xaResolve');
+    case KINDS.xaForget:
+      return decodeXaOp(reader, 'xaForget');
     case KINDS.requeue:
       return decodeRequeue(reader);
     case KINDS.endQueue:

@@ -17,6 +17,7 @@ import {
   type TransactedWork,
 } from './submission.ts';
 import type { SharedFilter, Subscription } from './subscription.ts';
+import type { XaOp } from './xa-op.ts';
 
 /** Published for a client that disconnects without a DISCONNECT. */
 export type Will = Omit<MessageContent, 'expiresAt'> &
@@ -173,6 +174,7 @@ export type Op = Readonly<
   | ({ type: 'submit'; sender: Sender; at: number } & Submission)
   /** Sends, acknowledgements and rejections that take effect together or not at all. */
   | ({ type: 'transact'; sender: Sender; at: number } & TransactedWork)
+  | XaOp
   /**
    * Adds a message to one declared queue. No subscriber gets it. A full queue with `dropOldest` drops messages instead
    * of refusing, or this one if it is too large, so check its space first.
@@ -221,7 +223,7 @@ export type OpOutcome = Readonly<
    * nothing of it is kept. Also of `defineQueue`, `purgeQueue` and `endIdleQueue`, which have then changed nothing.
    */
   | { type: 'refused' }
-  /** Result of `submit` and `transact`. */
+  /** Result of `submit`, `transact`, `xaPrepare` and `xaResolve`. */
   | SubmitOutcome
   /** Result of `purgeQueue`: the number of messages that were removed. */
   | { type: 'purged'; messages: number }
@@ -250,5 +252,6 @@ export type ReplayBatch = Readonly<{
 export function opIdCount(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
   if (op.type === 'transact') return Math.max(1, op.sends.length + countOf(op.rejects));
+  if (op.type === 'xaResolve') return Math.max(1, op.sends);
   return op.type === 'fail' || op.type === 'requeue' ? Math.max(1, op.numbers.length) : 1;
 }

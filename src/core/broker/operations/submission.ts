@@ -49,12 +49,12 @@ export type SubmitOutcome = Readonly<
   /**
    * Nothing was changed, and no ID is kept. `full`: a queue that refuses has no space. `tooLarge`: a queue could never
    * hold the message. `unknown`: the address names a queue that does not exist. `gone`: a message that the transaction
-   * acknowledges has left its queue or its consumer. `copies`, `deadLetters`, `selectors`: see `LIMITS` and
-   * `SELECTOR_STEPS_MAX`. `address`: that of the message; empty for the last four.
+   * acknowledges has left its queue or its consumer. `copies`, `deadLetters`, `branches`, `selectors`: see
+   * `LIMITS` and `SELECTOR_STEPS_MAX`. `address`: that of the message; empty for the last five.
    */
   | {
       type: 'rejected';
-      why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies' | 'deadLetters' | 'selectors';
+      why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies' | 'deadLetters' | 'branches' | 'selectors';
       address: string;
     }
 >;

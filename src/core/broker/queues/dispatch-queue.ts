@@ -28,6 +28,8 @@ type Dispatched = Readonly<{ number: number; member: Owner; stage: Stage }>;
 
 /** Stands for a message that is leaving without a delivery. */
 const LEAVING = { stage: 'leaving' } as const;
+/** The same for one that is locked. */
+const PREPARED = { stage: 'prepared' } as const;
 
 /** A message of `source` that no member has. `history`: null if it was never sent and has no annotations. */
 export type AvailableMessage<Unacked extends Dispatched> = Readonly<{
@@ -86,7 +88,12 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   #toRestore: ReturnType<FailureCounts['all']> | null = null;
   readonly #stored: StoredFailures | null;
   /** The messages that are not available, each with what knows its stage. */
-  readonly #unavailable = new IntMap<Unacked | typeof LEAVING>();
+  readonly #unavailable = new IntMap<Unacked | typeof LEAVING | typeof PREPARED>();
+  /**
+   * The messages that prepared XA branches have acknowledged, on both servers. `unheld`: those without a delivery whose message
+   * groups don't wait for them yet. Null until there is one.
+   */
+  #locks: Readonly<{ all: Set<number>; unheld: Set<number> }> | null = null;
   readonly #returned = new Map<number, Returned>();
   /** For each unacked message of a message group, its ID and the function that gives the message up. */
   readonly #grouped = new Map<number, Readonly<{ id: string; giveUp: () => void }>>();
@@ -115,6 +122,11 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Number of messages in the stage `available`. */
   get undelivered(): number {
     return this.queue.length - this.#unavailable.size;
+  }
+
+  /** Number of messages in the stage `prepared`. */
+  get locked(): number {
+    return this.#locks?.all.size ?? 0;
   }
 
   /** The messages that wait for their redelivery. Only the active server knows them. */
@@ -211,7 +223,26 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** The message must be in the queue. */
   stageOf(number: number): Stage {
-    return this.#unavailable.get(number)?.stage ?? 'available';
+    const found = this.#unavailable.get(number);
+    return found === undefined ? 'available' : this.isLocked(number) ? 'prepared' : found.stage;
+  }
+
+  isLocked(number: number): boolean {
+    return this.#locks?.all.has(number) === true;
+  }
+
+  /** From now on the message does not become available, whatever happens to its delivery or to this server. */
+  lock(number: number): void {
+    if (this.queue.get(number) === null) return;
+    (this.#locks ??= { all: new Set(), unheld: new Set() }).all.add(number);
+    if (!this.#unavailable.has(number)) this.#markPrepared(number);
+  }
+
+  /** If the message has a delivery, that decides what becomes of it. */
+  unlock(number: number): void {
+    if (!this.#removeLock(number) || this.#unavailable.get(number) !== PREPARED) return;
+    this.waiting?.remove(number);
+    this.requeue([{ number, isRedelivery: true }]);
   }
 
   /** A browser also sees the messages that members have and have not settled. */
@@ -256,7 +287,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     for (const { number, isRedelivery } of messages) {
       this.#takeBack(number);
       if (isRedelivery) this.#returnedOf(number).isRedelivery = true;
-      this.reread(number, number + 1);
+      if (this.isLocked(number)) this.#markPrepared(number);
+      else this.reread(number, number + 1);
     }
   }
 
@@ -269,14 +301,15 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   /** Lets a message wait for its redelivery. It must also be requeued. */
   postpone(number: number, delayMs: number, groupId = this.#grouped.get(number)?.id ?? null): void {
-    (this.waiting ??= new WaitingMessages((due) => this.reread(due, due + 1))).add(number, groupId, delayMs);
+    this.#waitingMessages.add(number, groupId, delayMs);
   }
 
   /**
-   * Restores one wait after a takeover, and returns how many bytes it has read; null if none is left. Until then no
-   * message may be dispatched.
+   * Restores one wait after a takeover, or lets the group of one locked message wait for it. Returns how many bytes it has
+   * read; null if none is left. Until then no message may be dispatched.
    */
   restoreWait(now: number, group: Readonly<{ policy: QueuePolicy }>): number | null {
+    if (this.#locks !== null) for (const number of this.#locks.unheld) return this.#holdGroupOf(number);
     const next = this.#toRestore?.next();
     if (next === undefined || next.done === true) return (this.#toRestore = null);
     const [number, { dueAt = 0 }] = next.value;
@@ -290,7 +323,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** See `WaitingMessages.step`. */
   stepWaits(now: number): boolean {
     if (this.waiting?.step(now) === true) return true;
-    if (this.waiting?.count === 0) this.waiting = null;
+    if (this.waiting?.isEmpty === true) this.waiting = null;
     return false;
   }
 
@@ -347,6 +380,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Removes a message, even if a member has it. Returns null if it is not in the queue, which does no harm. */
   remove(number: number): QueuedMessage | null {
     this.#takeBack(number);
+    this.#removeLock(number);
     if (this.#returned.size > 0) {
       this.annotationBytes -= annotationsCost(this.#returned.get(number)?.annotations?.length);
       this.#returned.delete(number);
@@ -361,7 +395,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return removed;
   }
 
-  /** Forgets all records. When this server starts again, every message in the queue is available. */
+  /** Forgets all records. When this server starts again, every message in the queue is available unless it is locked. */
   reset(): void {
     for (const records of [
       this.#unavailable,
@@ -375,6 +409,30 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.index?.clear();
     this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = this.refusal = null;
     this.annotationBytes = 0;
+    for (const number of this.#locks?.all ?? []) this.#markPrepared(number);
+  }
+
+  get #waitingMessages(): WaitingMessages {
+    return (this.waiting ??= new WaitingMessages((due) => this.reread(due, due + 1)));
+  }
+
+  #markPrepared(number: number): void {
+    this.#unavailable.set(number, PREPARED);
+    this.#locks?.unheld.add(number);
+    this.#release(number);
+  }
+
+  /** Returns how many bytes it has read. */
+  #holdGroupOf(number: number): number {
+    const message = readMessage(this.queue.get(number));
+    this.#locks?.unheld.delete(number);
+    this.#waitingMessages.addLocked(number, message?.groupId ?? null);
+    return message?.bytes ?? 0;
+  }
+
+  #removeLock(number: number): boolean {
+    this.#locks?.unheld.delete(number);
+    return this.#locks?.all.delete(number) === true;
   }
 
   #tellCursors({ from, to }: Readonly<{ from: number; to: number }>): void {

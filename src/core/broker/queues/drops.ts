@@ -29,6 +29,8 @@ export type Drops = Readonly<Record<DropReason, number>>;
 
 /** The name under which drops are counted for subscriptions that have no declared queue. No queue can have it. */
 export const SUBSCRIPTION_DROPS = 'subscription#';
+/** The same for all temporary queues. */
+export const TEMPORARY_DROPS = 'temp/#';
 
 /** The reasons that only some names can have. The end of a queue is counted under a name that ends with `#`. */
 const APPLIES_TO: Partial<Record<DropReason, (name: string) => boolean>> = {

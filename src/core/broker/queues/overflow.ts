@@ -6,6 +6,9 @@ import type { MessageQueue } from './queue.ts';
 
 type Size = Pick<MessageQueue, 'length' | 'bytes' | 'onFull'>;
 
+/** `overfill`: a queue that refuses messages when it is full takes this one anyway. */
+export type Limits = 'keep' | 'overfill';
+
 export function isFullFor(queue: Size, bounds: QueueBounds, message: Message): boolean {
   if (queue.length >= bounds.messages) return true;
   if (queue.bytes + message.bytes <= bounds.bytes) return false;

@@ -14,8 +14,11 @@ const NEXT = {
   done: [],
 } as const;
 
-/** `available`: the message has no delivery. `DispatchQueue` asserts that only such a message gets one. */
-export type Stage = DeliveryStage | 'available';
+/**
+ * `available`: the message has no delivery. `DispatchQueue` asserts that only such a message gets one. `prepared`: an XA branch
+ * has locked it. If it still has a delivery, that is `committing`.
+ */
+export type Stage = DeliveryStage | 'available' | 'prepared';
 export type DeliveryStage = keyof typeof NEXT;
 
 const ALLOWED: Readonly<Record<DeliveryStage, readonly DeliveryStage[]>> = NEXT;

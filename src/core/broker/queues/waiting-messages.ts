@@ -1,5 +1,5 @@
 /**
- * The messages of a queue that wait for their redelivery, and those that are held back because one of their message group
+ * The messages of a queue that wait for their redelivery or for the outcome of an XA branch, and those that are held back because one of their message group
  * waits. Only the active server has this; both store the times (see failure-counts.ts). Each call does a bounded amount
  * of work, and a waiting message is not read again before it is due.
  */
@@ -25,13 +25,19 @@ export class WaitingMessages implements BackoffState {
   readonly #freed: Iterator<number, unknown>[] = [];
   readonly #reread: (number: number) => void;
   #areAllDue = false;
+  /** Number of waits that only `remove` ends. */
+  #locked = 0;
 
   constructor(reread: (number: number) => void) {
     this.#reread = reread;
   }
 
   get count(): number {
-    return this.#byNumber.size;
+    return this.#byNumber.size - this.#locked;
+  }
+
+  get isEmpty(): boolean {
+    return this.#byNumber.size === 0;
   }
 
   get dueAt(): number {
@@ -42,11 +48,18 @@ export class WaitingMessages implements BackoffState {
     if (this.#byNumber.has(number)) return;
     const wait = { number, groupId, dueAt: delayMs };
     this.#byNumber.set(number, wait);
-    this.#starting.push(wait);
+    if (delayMs === Infinity) this.#locked += 1;
+    else this.#starting.push(wait);
     if (groupId === null) return;
     const group = this.#groups.get(groupId);
     if (group === undefined) this.#groups.set(groupId, { waiting: 1, held: new Set() });
     else group.waiting += 1;
+  }
+
+  /** Adds a message that an XA branch has locked. It is not part of `count`. */
+  addLocked(number: number, groupId: string | null): void {
+    this.remove(number);
+    this.add(number, groupId, Infinity);
   }
 
   /** Returns true if the message can't be delivered now. The cursors will then read it again when it can. */
@@ -61,7 +74,8 @@ export class WaitingMessages implements BackoffState {
 
   /** Ends the wait of a message, if it has one. */
   remove(number: number): void {
-    const groupId = this.#byNumber.get(number)?.groupId ?? null;
+    const { groupId = null, dueAt = 0 } = this.#byNumber.get(number) ?? {};
+    if (dueAt === Infinity) this.#locked -= 1;
     this.#byNumber.delete(number);
     this.retries.delete(number);
     if (groupId === null) return;

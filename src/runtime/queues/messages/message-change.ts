@@ -167,7 +167,10 @@ export class MessageChange {
   #reserve(number: number): boolean {
     const action = this.#action;
     if (action.type === 'setAside') return action.reserve(number);
-    if (action.type === 'copy' || 'includesHeld' in action) return true;
-    return this.#host.context.broker.groupDispatch.withdraw(this.search.name, number);
+    if (action.type === 'copy') return true;
+    const { groups, groupDispatch } = this.#host.context.broker;
+    if ('includesHeld' in action)
+      return groups.queue(this.search.name)?.durable?.source.isLocked(number) !== true;
+    return groupDispatch.withdraw(this.search.name, number);
   }
 }

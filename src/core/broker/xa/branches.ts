@@ -1,0 +1,127 @@
+/**
+ * The XA branches that both servers know, by their XID. An open branch is only on the active server.
+ *
+ *     (open) ──► prepared ──────────────► completed
+ *        └─► joined ─┘   └─► heuristic ─────┘
+ *
+ * Prepared and heuristic branches are *unresolved*, and stay until somebody ends them. The others are the *history*,
+ * which answers what clients repeat after a failover. Its oldest entries make space for new ones.
+ */
+import { LIMITS } from '../../../base/index.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
+import { opIdText, stateKey, type KeyChange } from '../checkpoint/keys.ts';
+import { QUEUE_PREFIX, queueAddress } from '../operations/declared-queue.ts';
+import type { OpId } from '../operations/message.ts';
+import type { Op } from '../operations/op.ts';
+import type { PreparedWork } from '../operations/xa-op.ts';
+import {
+  branchBytes,
+  branchValue,
+  payloadBytesOf,
+  preparedBytes,
+  type HeuristicBranch,
+  type PreparedBranch,
+  type StoredBranch,
+} from './stored-branch.ts';
+
+/** A full history loses this much at a time, because a map is slow to find its oldest entry. Part of journal format 7. */
+const TRIMMED_BYTES = 64 * 1024;
+
+export type UnresolvedBranch = PreparedBranch | HeuristicBranch;
+
+export const isUnresolved = (branch: StoredBranch | null): branch is UnresolvedBranch =>
+  branch?.stage === 'prepared' || branch?.stage === 'heuristic';
+
+export class Branches {
+  readonly #checkpoints: CheckpointTracker;
+  /** Both have the oldest first. */
+  readonly #unresolved = new Map<string, UnresolvedBranch>();
+  readonly #history = new Map<string, StoredBranch>();
+  readonly #bytes = { unresolved: 0, history: 0 };
+  /** By the address of a queue that they send to, and by the op ID of one that they have received from. */
+  readonly #byQueue = new Map<string, Set<PreparedBranch>>();
+
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
+  }
+
+  get(xid: string): StoredBranch | null {
+    return this.#unresolved.get(xid) ?? this.#history.get(xid) ?? null;
+  }
+
+  unresolved(): Iterable<UnresolvedBranch> {
+    return this.#unresolved.values();
+  }
+
+  /** The number and size of the unresolved branches. */
+  get use(): Readonly<{ count: number; bytes: number }> {
+    return { count: this.#unresolved.size, bytes: this.#bytes.unresolved };
+  }
+
+  /** Returns the limit that preparing this work would exceed; null if there is none. */
+  limitFor(work: PreparedWork): 'xaBranches' | 'xaBranchesBytes' | null {
+    if (this.#unresolved.size >= LIMITS.xaBranches) return 'xaBranches';
+    return this.#bytes.unresolved + preparedBytes(work) > LIMITS.xaBranchesBytes ? 'xaBranchesBytes' : null;
+  }
+
+  /** Returns a prepared branch that sends to the queue or has locked its messages; null if there is none. */
+  using({ name, opId }: Readonly<{ name: string; opId: OpId }>): PreparedBranch | null {
+    if (this.#byQueue.size === 0) return null;
+    const [first = null] = this.#byQueue.get(opIdText(opId)) ?? this.#byQueue.get(queueAddress(name)) ?? [];
+    return first;
+  }
+
+  /** Returns the branch whose work this operation would commit now; null if there is none. */
+  committedBy(op: Op): PreparedBranch | null {
+    const branch = op.type === 'xaResolve' && op.decision === 'commit' ? this.get(op.xid) : null;
+    return branch?.stage === 'prepared' ? branch : null;
+  }
+
+  /** Replaces what is known about its XID. */
+  set(branch: StoredBranch): void {
+    this.delete(branch.xid);
+    this.restore(branch);
+    this.#checkpoints.change(stateKey('branch', branch.opId), branchValue(branch), false);
+    if (this.#bytes.history <= LIMITS.xaHistoryBytes) return;
+    for (const xid of this.#history.keys()) {
+      if (this.#bytes.history <= LIMITS.xaHistoryBytes - TRIMMED_BYTES) return;
+      this.delete(xid);
+    }
+  }
+
+  /** Call this in the order of the op IDs. */
+  restore(branch: StoredBranch): void {
+    if (isUnresolved(branch)) this.#unresolved.set(branch.xid, branch);
+    else this.#history.set(branch.xid, branch);
+    this.#count(branch, 1);
+  }
+
+  delete(xid: string): void {
+    const branch = this.get(xid);
+    if (branch === null) return;
+    (isUnresolved(branch) ? this.#unresolved : this.#history).delete(xid);
+    this.#count(branch, -1);
+    this.#checkpoints.change(stateKey('branch', branch.opId), null, true);
+  }
+
+  *entries(): Iterable<KeyChange & Readonly<{ value: Uint8Array }>> {
+    for (const branches of [this.#unresolved, this.#history])
+      for (const branch of branches.values())
+        yield { key: stateKey('branch', branch.opId), value: branchValue(branch) };
+  }
+
+  #count(branch: StoredBranch, change: 1 | -1): void {
+    const bytes = branchBytes(branch);
+    this.#bytes[isUnresolved(branch) ? 'unresolved' : 'history'] += change * bytes;
+    const payload = branch.stage === 'prepared' ? payloadBytesOf(branch) : 0;
+    this.#checkpoints.stateBytes.count('xaBranches', change, bytes, payload);
+    if (branch.stage !== 'prepared') return;
+    const addresses = branch.sends.map(({ content }) => content.address);
+    const queues = branch.settles.map(({ queue }) => opIdText(queue));
+    for (const key of new Set([...addresses.filter((one) => one.startsWith(QUEUE_PREFIX)), ...queues])) {
+      const branches = this.#byQueue.get(key) ?? new Set();
+      if (change === 1) this.#byQueue.set(key, branches.add(branch));
+      else if (branches.delete(branch) && branches.size === 0) this.#byQueue.delete(key);
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/** What both servers keep about one XA branch, in memory and as the value of its key. */
+import { assert, ByteReader, ByteWriter, ownCopy } from '../../../base/index.ts';
+import type { OpId } from '../operations/message.ts';
+import { countOf } from '../operations/submission.ts';
+import { decodePrepared, encodePrepared, type Decision, type PreparedWork } from '../operations/xa-op.ts';
+
+/** Its sends are views of `value`. */
+export type PreparedBranch = PreparedWork &
+  Readonly<{ stage: 'prepared'; opId: OpId; clientId: string; value: Buffer }>;
+
+/** `at`: when it was prepared. */
+export type HeuristicBranch = Pick<PreparedWork, 'xid' | 'user' | 'request' | 'at'> &
+  Readonly<{ stage: 'heuristic'; opId: OpId; clientId: string; decision: Decision }>;
+
+export type CompletedBranch = Pick<PreparedWork, 'xid' | 'request'> &
+  Readonly<{ stage: 'completed'; opId: OpId; decision: Decision }>;
+
+type JoinedBranch = Readonly<{ stage: 'joined'; opId: OpId; xid: string }>;
+
+export type StoredBranch = JoinedBranch | PreparedBranch | HeuristicBranch | CompletedBranch;
+
+const STAGES = { joined: 1, prepared: 2, heuristic: 3, completed: 4 } as const;
+
+/** The memory of a branch and of each of its messages, without their texts and bytes. Part of journal format 7. */
+const [BRANCH_BYTES, MESSAGE_BYTES] = [200, 300] as const;
+
+export const payloadBytesOf = ({ sends }: PreparedWork): number =>
+  sends.reduce((sum, { content }) => sum + content.payload.length + content.properties.length, 0);
+
+/** Returns the size that counts for the limit and for the memory. */
+export function preparedBytes(work: PreparedWork): number {
+  const { xid, sends, settles } = work;
+  let texts = xid.length;
+  for (const { content, duplicateId } of sends)
+    texts +=
+      content.address.length + (duplicateId?.text.length ?? 0) + (content.header?.groupId?.length ?? 0);
+  return payloadBytesOf(work) + 2 * texts + (4 + sends.length + countOf(settles)) * MESSAGE_BYTES;
+}
+
+export const branchBytes = (branch: StoredBranch): number =>
+  branch.stage === 'prepared' ? preparedBytes(branch) : BRANCH_BYTES + branch.xid.length;
+
+/** Copies the work, which outlives its journal entry. */
+export function preparedBranch(opId: OpId, work: PreparedWork): StoredBranch {
+  const writer = new ByteWriter(payloadBytesOf(work) + 1024).u8(STAGES.prepared);
+  encodePrepared(writer, work);
+  return branchFrom(opId, writer.take());
+}
+
+/**
+ * u8 stage, and then by stage:
+ *
+ *     1 joined     xid
+ *     2 prepared   as the operation `xaPrepare` (see xa-op.ts)
+ *     3 heuristic  as 4, user (empty: none), client ID, u64 at
+ *     4 completed  xid, u32 request, u8 1: committed
+ */
+export function branchValue(branch: StoredBranch): Buffer {
+  if (branch.stage === 'prepared') return branch.value;
+  const writer = new ByteWriter(16 + branch.xid.length).u8(STAGES[branch.stage]).text(branch.xid);
+  if (branch.stage !== 'joined') writer.u32(branch.request).u8(branch.decision === 'commit' ? 1 : 0);
+  if (branch.stage === 'heuristic')
+    writer
+      .text(branch.user ?? '')
+      .text(branch.clientId)
+      .u64(branch.at);
+  return writer.take();
+}
+
+/** The result keeps no view of `stored`. */
+export function branchFrom(opId: OpId, stored: Buffer): StoredBranch {
+  const value = stored[0] === STAGES.prepared ? ownCopy(stored) : stored;
+  const reader = new ByteReader(value);
+  const stage = reader.u8();
+  if (stage === STAGES.prepared) {
+    const work = decodePrepared(reader);
+    return { stage: 'prepared', opId, value, clientId: work.sender.container, ...work };
+  }
+  const xid = reader.text();
+  if (stage === STAGES.joined) return { stage: 'joined', opId, xid };
+  const [request, decision] = [reader.u32(), reader.u8() === 1 ? 'commit' : 'rollback'] as const;
+  if (stage === STAGES.completed) return { stage: 'completed', opId, xid, request, decision };
+  assert(stage === STAGES.heuristic, 'a known stage of a stored branch', stage);
+  const [user, clientId, at] = [reader.text() || null, reader.text(), reader.u64()];
+  return { stage: 'heuristic', opId, xid, request, decision, user, clientId, at };
+}
