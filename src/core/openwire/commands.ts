@@ -1,5 +1,6 @@
 /** The commands of OpenWire with their fields in order, which are the same in versions 10 to 12. */
 import {
+  array,
   boolean,
   byte,
   bytes,
@@ -28,8 +29,17 @@ export const ACK = {
   unmatched: 5,
   expired: 6,
 } as const;
-/** The other steps are for XA. */
-export const TRANSACTION = { begin: 0, commit: 2, rollback: 4 } as const;
+/** `commit` has one phase. A local transaction has only that, `begin` and `rollback`. */
+export const TRANSACTION = {
+  begin: 0,
+  prepare: 1,
+  commit: 2,
+  commitPrepared: 3,
+  rollback: 4,
+  recover: 5,
+  forget: 6,
+  end: 7,
+} as const;
 export const DESTINATION = { add: 0, remove: 1 } as const;
 
 const CONNECTION_ID = structure(120, 'ConnectionId', { connection: name });
@@ -52,11 +62,9 @@ const messageId = optional(
     }),
   ),
 );
+const XA_ID = structure(112, 'XaTransactionId', { format: int, global: bytes, branch: bytes });
 const transactionId = optional(
-  oneOf(
-    structure(111, 'LocalTransactionId', { value: long, connectionId }),
-    structure(112, 'XaTransactionId', { format: int, global: bytes, branch: bytes }),
-  ),
+  oneOf(structure(111, 'LocalTransactionId', { value: long, connectionId }), XA_ID),
 );
 const DESTINATIONS = oneOf(
   structure(100, 'queue', { name }),
@@ -140,7 +148,7 @@ const brokerInfo = (peer: Field<unknown, never>) =>
   });
 
 /** Commands that ActiveMQ takes from a client without doing anything. The rest of their fields is not read. */
-const IGNORED = [32, 33, 34, 65, 90, 92].map((code) => structure(code, 'Ignored', BASE));
+const IGNORED = [32, 65, 90, 92].map((code) => structure(code, 'Ignored', BASE));
 
 const [KEEP_ALIVE, MESSAGE_ACK, MESSAGE_PULL] = [10, 22, 20];
 
@@ -258,6 +266,8 @@ export const COMMAND = oneOf(
   BLOB,
   structure(30, 'Response', { ...BASE, correlationId: int }),
   structure(31, 'ExceptionResponse', { ...BASE, correlationId: int, exception }),
+  structure(33, 'DataArrayResponse', { ...BASE, correlationId: int, xids: array(present(oneOf(XA_ID))) }),
+  structure(34, 'IntegerResponse', { ...BASE, correlationId: int, result: int }),
   ...IGNORED,
 );
 
@@ -276,3 +286,4 @@ export type CommandDraft = DraftOf<typeof COMMAND>;
 export type OpenWireMessage = ValueOf<(typeof MESSAGES)[number]>;
 export type MessageDraft = DraftOf<(typeof MESSAGES)[number]>;
 export type MessageId = NonNullable<ValueOf<typeof messageId>>;
+export type XaTransactionId = ValueOf<typeof XA_ID>;

@@ -72,6 +72,16 @@ export const exception = optional<JavaException, JavaException>({
   write: (writer, value) => [value?.className, value?.message].forEach((one) => text.write(writer, one)),
 });
 
+export const array = <Value, Draft>(
+  item: Field<Value, Draft>,
+): Field<readonly Value[], readonly Draft[]> => ({
+  read: (reader) => Array.from({ length: reader.boolean() ? reader.ushort() : 0 }, () => item.read(reader)),
+  write: (writer, items = []) => {
+    writer.boolean(true).short(items.length);
+    for (const one of items) item.write(writer, one);
+  },
+});
+
 /** An array that only networks of brokers use. It is read and forgotten. */
 export const ignoredArray = (item: Field<unknown, never>): Field<null> => ({
   read: (reader) => {

@@ -8,6 +8,7 @@ export {
   type CommandOf,
   type MessageId,
   type OpenWireMessage,
+  type XaTransactionId,
 } from './commands.ts';
 export { encodeEntries } from './primitives.ts';
 export { malformed } from './errors.ts';
@@ -23,3 +24,4 @@ export {
   toOpenWire,
 } from './messages.ts';
 export { wireFormatInfo, wireFormatOf, type WireFormat } from './wire-format.ts';
+export { xidFrom, xidText } from './xid.ts';

@@ -380,6 +380,7 @@ export class ServerCore {
       peerReference: settings.clients.peerReference,
       isEnabled: hasJms(ports),
       formats: replication.formats,
+      forcedSeq: () => forcedSeqOf(replication.replica.view()),
     };
     const attached: AttachedPlugin[] = [];
     const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {
@@ -421,7 +422,7 @@ export class ServerCore {
         (context) =>
           createDeliveryTracker(context, {
             metadata: this.metadata,
-            forcedSeq: () => forcedSeqOf(replication.replica.view()),
+            forcedSeq: jms.forcedSeq,
           }),
         () => ({ begin: () => this.repair.cut.onActive() }),
         () => backoff,

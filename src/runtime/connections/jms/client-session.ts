@@ -62,6 +62,14 @@ export class ClientSession {
     this.#fullAt = this.#clock.now();
   }
 
+  /** Like `refuse`, for a commit. The client may then give up on the messages that it has received. */
+  refuseCommit(failure: Refusal, answer: () => void): void {
+    this.refuse(() => {
+      if (failure.reason !== 'timeout') this.onSendRefused(failure);
+      answer();
+    });
+  }
+
   /** Answers the first refusal immediately, and ever later if the program just tries again. */
   refuse(answer: () => void): void {
     const now = this.#clock.now();

@@ -43,6 +43,15 @@ export const jmsErrors = {
   LS_AMQP_STOLEN: (name: string) =>
     `the link ${quoted(name)} was attached again with the same client ID. Give each client its own ID, and each link its own name`,
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
+  LS_XA_FORMAT: () =>
+    'XA transactions with two phases or several connections need the format of release 0.8.0. Run `lockstep store upgrade`',
+  LS_XA_INCOMPLETE: (why: string) => `some of its work may be missing, because ${why}. Repeat it`,
+  LS_XA_UNKNOWN: () => 'the pair does not know this XA branch. It has ended, or was never begun',
+  LS_XA_STATE: (state: string, remedy: string) => `the XA branch is ${state}. ${remedy}`,
+  LS_XA_HEURISTIC: (outcome: string) =>
+    `the XA branch has been ${outcome} already. \`lockstep log --orders\` shows if an operator did that. Check its work in the other systems`,
+  LS_XA_DENIED: () =>
+    'the XA branch belongs to another user. Connect as that user, or add this one to amqp.xaRecoveryUsers',
 } as const;
 
 /** Each protocol has its own word for these, such as a condition or a class of exception. */
@@ -198,6 +207,10 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
     case 'deadLetters':
       return tooLarge(
         `the messages that it rejects have more than ${LIMITS.rejectedBytesPerTransaction} bytes in all. Commit more often`,
+      );
+    case 'branches':
+      return overLimit(
+        `the pair has no space for another prepared XA branch: they may be ${LIMITS.xaBranches}, with ${LIMITS.xaBranchesBytes} bytes, if the memory allows it. See \`lockstep transaction list\``,
       );
     case 'selectors':
       return SELECTORS_TOO_COSTLY;

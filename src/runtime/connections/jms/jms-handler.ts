@@ -9,11 +9,13 @@ import type { Containers } from './containers.ts';
 import type { JmsContext } from './context.ts';
 import { quoted, refusal, type Refusal } from './errors.ts';
 import type { ClientTerms, JmsClient, JmsClientDeps } from './jms-client.ts';
+import type { ResourceManager } from './resource-manager.ts';
 import { MemoryBudget } from '../memory-budget.ts';
 
 export type JmsHandlerDeps = Readonly<{
   context: JmsContext;
   containers: Containers;
+  xa: ResourceManager;
   /** Until the stores have the format for this layer, clients wait for a moment, or are turned away if there is a `whyNot`. */
   gate: Readonly<{ isOpen: boolean; whyNot: string | null }>;
   /** The connections that wait for the gate. */

@@ -15,6 +15,7 @@ import { Containers } from './containers.ts';
 import type { JmsContext } from './context.ts';
 import { jmsErrors } from './errors.ts';
 import { LiteralWarnings } from './literal-warnings.ts';
+import { ResourceManager } from './resource-manager.ts';
 
 const BLOCKED_LISTED_MAX = 10;
 
@@ -33,11 +34,14 @@ export type JmsServiceDeps = Pick<
     /** False if this server has only MQTT listeners. Its stores then keep their format. */
     isEnabled: boolean;
     formats: FeatureFormats;
+    /** See `ResourceManager`. */
+    forcedSeq: () => number;
     protocols: Readonly<Record<JmsProtocol, (deps: JmsHandlerDeps) => WireProtocol>>;
   }>;
 
 export class JmsService implements Protocol {
   readonly isEnabled: boolean;
+  readonly xa: ResourceManager;
   readonly #context: JmsContext;
   readonly #handlerDeps: JmsHandlerDeps;
   readonly #gate: FormatGate;
@@ -64,6 +68,7 @@ export class JmsService implements Protocol {
     const waiting = new Set<Connection>();
     this.isEnabled = deps.isEnabled;
     this.#context = context;
+    this.xa = new ResourceManager(context, deps.forcedSeq);
     this.#formats = formats;
     this.#gate = new FormatGate({
       ...common,
@@ -76,6 +81,7 @@ export class JmsService implements Protocol {
       ...{ context, waiting, containerId, version, peerReference },
       containers: this.#containers,
       gate: this,
+      xa: this.xa,
     };
     this.#protocols = new Map(
       Object.entries(deps.protocols).map(([name, create]) => [name, create(this.#handlerDeps)]),
@@ -177,6 +183,7 @@ export class JmsService implements Protocol {
     this.#context.conversions.clear();
     this.#isOpen = false;
     this.#gate.clear();
+    this.xa.open.clear();
     for (const protocol of this.#protocols.values()) protocol.end?.();
     for (const sends of this.#context.sendQueues) sends.drop('this server is no longer active');
   }

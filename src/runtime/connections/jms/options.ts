@@ -1,5 +1,5 @@
 /** Profile section `amqp`: addresses, logins and limits for AMQP 1.0 clients. The limits apply to the whole JMS layer. */
-import { TOPIC_STYLES, choice, count, milliseconds, size, type Options } from '../../../base/index.ts';
+import { TOPIC_STYLES, choice, count, list, milliseconds, size, type Options } from '../../../base/index.ts';
 
 const MIB = 1024 * 1024;
 
@@ -75,6 +75,11 @@ export const amqpOptions = {
     300_000,
     'Time after its last send or acknowledgement at which an open transaction is rolled back. An empty one stays open. Also the longest wait for space of a commit, and of messages whose client is not read or has left.',
     { min: 1_000, max: 86_400_000, relation: 'same' },
+  ),
+  xaRecoveryUsers: list(
+    'user names',
+    'Users who may recover, commit and roll back the XA branches of all users. Others have only their own.',
+    { countMax: 100, relation: 'same' },
   ),
   unfinishedSizeMax: size(
     256 * MIB,

@@ -3,7 +3,7 @@
  * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
  */
 import { type Cancel, ByteWriter } from '../../../base/index.ts';
-import type { Submission, SubmitOutcome } from '../../../core/broker/index.ts';
+import type { BranchTerms, Decision, Submission, SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Transaction, TransactionTerms } from '../destinations.ts';
 import type { ClientSession } from './client-session.ts';
 import {
@@ -58,6 +58,7 @@ export class ClientTransaction {
   /** The blocks that its payloads share with each other, and with nothing else. */
   #copies: ByteWriter | null = null;
   #hasSends = false;
+  #hasWork = false;
   #failure: Refusal | null = null;
   #workedAt = 0;
   #timer: Cancel | null = null;
@@ -74,6 +75,16 @@ export class ClientTransaction {
     this.#terms = terms;
     this.#client = client;
     this.#work = client.context.destinations().beginTransaction(this.#terms);
+  }
+
+  /** False if it has had no send and no outcome. */
+  get hasWork(): boolean {
+    return this.#hasWork;
+  }
+
+  /** Why it has failed; null if it has not. */
+  get failure(): Refusal | null {
+    return this.#failure;
   }
 
   /** True if it has outcomes that the client has not settled, as all of OpenWire and STOMP are. */
@@ -151,8 +162,15 @@ export class ClientTransaction {
     return why;
   }
 
-  /** `done` gets null if the transaction was committed, otherwise why it was rolled back. `onWait`: a queue is full. */
-  commit(done: (failure: Refusal | null) => void, onWait?: (obstacle: Refusal) => void): void {
+  /**
+   * `done` gets null if the transaction was committed, otherwise why it was rolled back. `onWait`: a queue is full.
+   * With `branch`, it is only prepared, and `resolve` must follow.
+   */
+  commit(
+    done: (failure: Refusal | null) => void,
+    onWait?: (obstacle: Refusal) => void,
+    branch?: BranchTerms,
+  ): void {
     const client = this.#client;
     if (this.#hasSends && client.context.isDiskFull()) this.fail(DISK_FULL);
     if (this.#failure !== null) {
@@ -169,7 +187,8 @@ export class ClientTransaction {
       client.uncommitted -= 1;
       client.committing.delete(this);
       // After a refusal, the broker has requeued these messages too, so the client must not keep them.
-      for (const one of unsettled) one.committed(outcome.type === 'accepted');
+      if (branch !== undefined && outcome.type === 'accepted') this.#unsettled = unsettled;
+      else for (const one of unsettled) one.committed(outcome.type === 'accepted');
       done(outcome.type === 'accepted' ? null : submitRefusal(outcome));
     };
     const sender = client.senderIn(this.session);
@@ -177,7 +196,22 @@ export class ClientTransaction {
       waitMs: client.context.amqp.transactionTimeout,
       onWait: onWait && ((full) => onWait(submitRefusal(full))),
       explain: submitRefusal,
+      branch,
     });
+  }
+
+  /** Ends a prepared transaction. Call `deliverReady` afterwards. `isFailure`: as for `rollback`. */
+  resolve(decision: Decision, isFailure: boolean): void {
+    if (decision === 'commit') this.#work.committed();
+    else this.#work.rollback(isFailure);
+    for (const one of this.#unsettled.splice(0)) one.committed(decision === 'commit');
+  }
+
+  /** Lets the timeout run, even if the transaction has sent nothing. */
+  startTimeout(): void {
+    const { amqp, clock } = this.#client.context;
+    this.#workedAt = clock.now();
+    this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());
   }
 
   /** Call this if the client can't get the outcome of its commit any more, and `deliverReady` afterwards. */
@@ -207,9 +241,9 @@ export class ClientTransaction {
       this.fail(
         tooLarge(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`),
       );
-    this.#workedAt = clock.now();
-    if (isSend || this.#terms?.isOfSession !== true)
-      this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());
+    this.#hasWork = true;
+    if (isSend || this.#terms?.isOfSession !== true) this.startTimeout();
+    else this.#workedAt = clock.now();
     return this.#failure === null;
   }
 
@@ -264,10 +298,15 @@ export class Transactions<Id> {
     const max = this.#client.context.amqp.sessionsMax;
     if (this.#open.size >= max)
       return overLimit(`the connection has ${max} open transactions (amqp.sessionsMax). End some`);
-    const transaction = new ClientTransaction(this.#client, session, this.#terms, this.#budget);
+    const transaction = this.create(session);
     this.#open.set(id, transaction);
-    this.#client.hasUsedTransactions = true;
     return transaction;
+  }
+
+  /** Returns a transaction that has the connection's limits, but that the caller must keep and end. */
+  create(session: ClientSession): ClientTransaction {
+    this.#client.hasUsedTransactions = true;
+    return new ClientTransaction(this.#client, session, this.#terms, this.#budget);
   }
 
   /** Returns null if no open transaction has this ID. */

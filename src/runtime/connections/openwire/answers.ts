@@ -1,13 +1,9 @@
 /** The answers to an OpenWire client. It instantiates the class that an error names, so these come from a fixed list. */
 import type { CommandDraft } from '../../../core/openwire/index.ts';
-import { unsupported, type Refusal, type RefusalReason } from '../jms/errors.ts';
+import type { Refusal, RefusalReason } from '../jms/errors.ts';
+import { XaRefusal } from '../jms/xa-errors.ts';
 
 export type Request = Readonly<{ commandId: number; responseRequired: boolean }>;
-
-export const NO_XA = unsupported(
-  'XA transactions',
-  'Use a transacted session, and _AMQ_DUPL_ID against repeated sends',
-);
 
 /** Clients for Jakarta Messaging translate these names. */
 const CLASSES: Readonly<Partial<Record<RefusalReason, string>>> = {
@@ -20,14 +16,20 @@ const CLASSES: Readonly<Partial<Record<RefusalReason, string>>> = {
 };
 
 function classOf(why: Refusal): string {
-  if (why === NO_XA) return 'javax.transaction.xa.XAException';
   if (why.code === 'LS_AMQP_CONTAINER') return 'javax.jms.InvalidClientIDException';
   if (why.code === 'LS_AMQP_ADDRESS') return 'javax.jms.InvalidDestinationException';
   if (why.code.includes('_SELECTOR_')) return 'javax.jms.InvalidSelectorException';
   return CLASSES[why.reason] ?? 'javax.jms.JMSException';
 }
 
-const exceptionOf = (why: Refusal) => ({ className: classOf(why), message: why.description });
+/** The client reads the code of an XAException from the end of its text. */
+const exceptionOf = (why: Refusal) =>
+  why instanceof XaRefusal
+    ? {
+        className: 'javax.transaction.xa.XAException',
+        message: `${why.description} xaErrorCode:${why.xaCode}`,
+      }
+    : { className: classOf(why), message: why.description };
 
 /** This reaches only the program's ExceptionListener. */
 export const connectionError = (why: Refusal): CommandDraft => ({

@@ -137,8 +137,7 @@ export class ConnectedClient {
       // Session -1 is the library's own.
       if (id.session !== -1 && this.#sessions.size - Number(this.#sessions.has(-1)) >= max) {
         const why = overLimit(`the connection has ${max} sessions (amqp.sessionsMax). Close some`);
-        if (request.transactionId?.kind === 'LocalTransactionId')
-          this.#transactions.find(request.transactionId.value)?.fail(why);
+        this.#transactions.fail(request.transactionId ?? null, why);
         return this.#host.answer(request, why);
       }
       this.#sessions.set(id.session, (session = new Session(this.#host)));

@@ -4,6 +4,7 @@ import type { WrittenAddress } from '../../../core/translation/index.ts';
 import type { CommandFlow } from '../jms/command-handler.ts';
 import type { Refusal } from '../jms/errors.ts';
 import type { JmsClient } from '../jms/jms-client.ts';
+import type { ResourceManager } from '../jms/resource-manager.ts';
 import type { Request } from './answers.ts';
 import type { SinglyRead } from './prefetch-window.ts';
 import type { Replay } from './replay.ts';
@@ -29,4 +30,5 @@ export type OpenWireHost = Readonly<{
   announce: (address: WrittenAddress) => void;
   singlyRead: SinglyRead;
   switchover: Switchover;
+  xa: ResourceManager;
 }>;

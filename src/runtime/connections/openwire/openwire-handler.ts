@@ -132,8 +132,10 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
       case 'ConnectionControl':
       case 'ConnectionError':
       case 'ControlCommand':
+      case 'DataArrayResponse':
       case 'ExceptionResponse':
       case 'Ignored':
+      case 'IntegerResponse':
       case 'MessageDispatch':
       case 'ProducerAck':
       case 'Response':
@@ -274,6 +276,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
         announce: (address) => advisories.announce(client.owner.user, address),
         singlyRead,
         switchover,
+        xa: this.deps.xa,
       },
       advisories,
     );

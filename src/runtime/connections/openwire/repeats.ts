@@ -17,8 +17,12 @@ const OTHER_CLIENTS = 'javax.jms.JMSException';
 
 type Ack = CommandOf<'MessageAck'>;
 
+/** The resource adapter knows nothing of the transactions that have its messages. */
+const isFromAdapter = (cause: Ack['cause']): boolean =>
+  cause?.message?.startsWith('Duplicate delivery to') === true;
+
 export const isRepeat = ({ cause }: Ack): boolean =>
-  cause?.message?.includes('Suppressing duplicate delivery') === true;
+  cause?.message?.includes('Suppressing duplicate delivery') === true || isFromAdapter(cause);
 
 export class Repeats {
   readonly #host: OpenWireHost;
@@ -51,10 +55,12 @@ export class Repeats {
 
   /** Makes the message a dead letter, unless the client may take it later. After a commit, it has no rollback to wait for. */
   add(member: QueueConsumer, unacked: UnackedDelivery, { cause, last }: Ack): void {
-    const { client } = this.#host;
+    const { client, replay } = this.#host;
     const sequence = last?.brokerSequence ?? 0;
     const mayBeTransacted =
-      this.#session === 'unknown' ? cause?.className === OTHER_CLIENTS : this.#session === 'transacted';
+      this.#session === 'unknown'
+        ? cause?.className === OTHER_CLIENTS || isFromAdapter(cause)
+        : this.#session === 'transacted';
     if (!mayBeTransacted || (this.#rejected.get(sequence) ?? Infinity) < this.#commits) {
       this.#rejected.delete(sequence);
       client.context.traffic.repeats += 1;
@@ -62,7 +68,8 @@ export class Repeats {
       return member.reject(unacked, ALREADY_RECEIVED);
     }
     if (this.#rejected.size >= REJECTED_MAX) this.#rejected.clear();
-    this.#rejected.set(sequence, this.#commits);
+    // The adapter's other sessions go on committing while one still works on this message.
+    if (!isFromAdapter(cause) || !replay.hasTransactions) this.#rejected.set(sequence, this.#commits);
     this.#held.push(unacked);
     this.#cancel ??= client.context.clock.after(this.#pauseMs, () => {
       this.#cancel = null;

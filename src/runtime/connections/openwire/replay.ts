@@ -1,6 +1,6 @@
 /** What a client sends again on a new connection. Nothing marks the end of that replay, so it is judged by its commands. */
 import type { Clock } from '../../../base/index.ts';
-import { idText, TRANSACTION, type Command, type CommandOf } from '../../../core/openwire/index.ts';
+import { idText, TRANSACTION, xidText, type Command, type CommandOf } from '../../../core/openwire/index.ts';
 
 /** A client sends none of these, and no commit, while it replays its state. */
 const AFTER_REPLAY: readonly Command['kind'][] = [
@@ -14,13 +14,26 @@ const [REMEMBERED_MAX, SENDS_MS] = [5_000, 60_000] as const;
 /** Consumers wait for the end of the replayed transactions, and then until the client has handled that. */
 const [POLL_MS, HOLD_MS_MAX, AFTER_END_MS] = [5, 500, 100] as const;
 
+/** A client that has been silent for this long has probably replayed everything. */
+const SILENCE_MS = 500;
+
+/**
+ * How far the client is with the replay of its XA branches. `paused` rests on a time, so it may serve progress but never safety.
+ * `over` is certain.
+ */
+type BranchReplay = 'replaying' | 'paused' | 'over';
+
 type Deps = Readonly<{ clock: Clock; hasUnreadInput: () => boolean; deliverReady: () => void }>;
 
 export class Replay {
   readonly #deps: Deps;
   /** The replayed transactions that are still open. */
-  readonly #transactions = new Set<number>();
+  readonly #transactions = new Set<number | string>();
   #isOver: boolean;
+  #branches: BranchReplay;
+  #heardAt: number;
+  /** That of the last command that has named one. */
+  #lastTransaction: number | string | null = null;
   #sends: Set<string> | null = null;
   readonly #held = new Set<() => void>();
   /** Infinity until a consumer is held. */
@@ -31,6 +44,8 @@ export class Replay {
   constructor(isReconnect: boolean, deps: Deps) {
     this.#deps = deps;
     this.#isOver = !isReconnect;
+    this.#branches = isReconnect ? 'replaying' : 'over';
+    this.#heardAt = deps.clock.now();
     if (this.#isOver) return;
     this.#sends = new Set();
     deps.clock.after(SENDS_MS, () => (this.#sends = null));
@@ -39,6 +54,17 @@ export class Replay {
   /** False if the last command is certainly no part of it. */
   get mayGoOn(): boolean {
     return !this.#isOver;
+  }
+
+  get branches(): BranchReplay {
+    return this.#branches;
+  }
+
+  /** Calls `then` as soon as the client is not `replaying` any more. */
+  afterBranches(then: () => void): void {
+    if (!this.#deps.hasUnreadInput()) this.#noteSilence();
+    if (this.#branches === 'replaying') this.#deps.clock.after(POLL_MS, () => this.afterBranches(then));
+    else then();
   }
 
   /** True while a replayed transaction is open. */
@@ -78,6 +104,7 @@ export class Replay {
    */
   admits(command: Command): boolean {
     this.#isOver ||= AFTER_REPLAY.includes(command.kind);
+    if (this.#branches !== 'over') this.#followBranches(command);
     if (command.kind === 'TransactionInfo') this.#onTransaction(command);
     const sends = this.#sends;
     if (sends === null || !('content' in command) || command.transactionId !== null) return true;
@@ -87,13 +114,37 @@ export class Replay {
     return true;
   }
 
+  /** The client replays its transactions one after the other, and before all other messages and requests. */
+  #followBranches(command: Command): void {
+    this.#noteSilence();
+    this.#heardAt = this.#deps.clock.now();
+    if (command.kind === 'KeepAliveInfo') this.#branches = 'paused';
+    else if (AFTER_REPLAY.includes(command.kind)) this.#branches = 'over';
+    else if ('transactionId' in command) {
+      const key = command.transactionId && keyOf(command.transactionId);
+      const step = command.kind === 'TransactionInfo' ? command.step : null;
+      const isReplayable =
+        step === TRANSACTION.begin || (key === this.#lastTransaction && step !== TRANSACTION.commit);
+      if (key === null || !isReplayable) this.#branches = 'over';
+      this.#lastTransaction = key;
+    }
+  }
+
+  #noteSilence(): void {
+    if (this.#branches === 'replaying' && this.#deps.clock.now() >= this.#heardAt + SILENCE_MS)
+      this.#branches = 'paused';
+  }
+
   #onTransaction({ step, transactionId: id }: CommandOf<'TransactionInfo'>): void {
-    if (id?.kind !== 'LocalTransactionId') return;
+    if (id === null || step === TRANSACTION.end || (this.#isOver && this.#transactions.size === 0)) return;
     this.#isOver ||= step === TRANSACTION.commit;
     if (step !== TRANSACTION.begin) {
-      const wasReplayed = this.#transactions.delete(id.value);
+      const wasReplayed = this.#transactions.delete(keyOf(id));
       const now = this.#deps.clock.now();
       if (wasReplayed && now < this.#holdDeadline) this.#endedAt = now;
-    } else if (!this.#isOver && this.#transactions.size < REMEMBERED_MAX) this.#transactions.add(id.value);
+    } else if (!this.#isOver && this.#transactions.size < REMEMBERED_MAX) this.#transactions.add(keyOf(id));
   }
 }
+
+const keyOf = (id: NonNullable<CommandOf<'TransactionInfo'>['transactionId']>): number | string =>
+  id.kind === 'XaTransactionId' ? xidText(id) : id.value;

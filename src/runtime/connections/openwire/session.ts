@@ -180,8 +180,8 @@ export class Session {
     );
   }
 
-  /** `transaction`: null if the message is in none, and the refusal if that is not open. */
-  send(message: SentMessage, transaction: ClientTransaction | Refusal | null): void {
+  /** `transaction`: null if the message is in none, the refusal if that is not open, and `repeated` if the pair has the message. */
+  send(message: SentMessage, transaction: ClientTransaction | Refusal | 'repeated' | null): void {
     const { client, flow, answer, isBridge } = this.#host;
     const { traffic, pairClock, amqp } = client.context;
     const { producerId, responseRequired } = message;
@@ -200,6 +200,7 @@ export class Session {
       else if (refused instanceof EndedDestination) client.discard(refused);
       else answer(message, refused);
     };
+    if (transaction === 'repeated') return done(null);
     if (transaction instanceof Refusal) return done(transaction);
     if (transaction !== null) return done(transaction.send(this.#admit(message, sentAt)));
     const needed = Math.max(amqp.credit, WINDOW_MIN, WINDOW_FACTOR * this.sends.length);

@@ -1,16 +1,18 @@
-/** The local transactions of an OpenWire client, which it replays after a failover. Source: docs/clients/openwire.md. */
+/** The transactions of an OpenWire client, which it replays after a failover. It passes those of XA on. Source: docs/clients/openwire.md. */
 import { ACK, TRANSACTION, type CommandOf } from '../../../core/openwire/index.ts';
 import { ClientSession } from '../jms/client-session.ts';
-import { refusal, Refusal, rolledBack } from '../jms/errors.ts';
+import { refusal, Refusal, rolledBack, unsupported } from '../jms/errors.ts';
 import {
   CLIENT_REDELIVERS,
   Transactions,
   UNKNOWN_TRANSACTION,
-  type ClientTransaction,
+  ClientTransaction,
 } from '../jms/transactions.ts';
-import { NO_XA, type Request } from './answers.ts';
+import type { Request } from './answers.ts';
+import { CommandNumbers } from './command-numbers.ts';
 import type { OpenWireHost } from './host.ts';
 import type { Session } from './session.ts';
+import { XaResource } from './xa-resource.ts';
 
 type Id = CommandOf<'TransactionInfo'>['transactionId'];
 
@@ -20,47 +22,59 @@ const INTERRUPTED = refusal(
   'has received messages before a failover, or from a consumer that has ended. Repeat it',
 );
 
+const LOCAL_STEPS: readonly number[] = [TRANSACTION.begin, TRANSACTION.commit, TRANSACTION.rollback];
+const XA_STEPS: readonly number[] = Object.values(TRANSACTION);
+/** After one of these, the client is done with the messages of a transaction, unless it is prepared. */
+const LAST_STEPS: readonly number[] = [TRANSACTION.prepare, TRANSACTION.commit, TRANSACTION.rollback];
+
 export class OpenWireTransactions extends Transactions<number> {
   readonly #host: OpenWireHost;
-  /**
-   * Replayed ones that may have lost their acknowledgements with the old connection, because the client replays only sends. It
-   * numbers its commands. Each has the first number after its start that has not arrived here.
-   */
-  readonly #incomplete = new Map<ClientTransaction, number>();
+  readonly #xa: XaResource;
+  /** Watches the replayed ones that may have lost their acknowledgements. */
+  readonly #numbers = new CommandNumbers<ClientTransaction>();
   /** Those whose client has other messages than the server, or another order. Only a new connection ends that. */
   readonly #disordered = new WeakSet<ClientTransaction>();
 
   constructor(host: OpenWireHost) {
     super(host.client, { ...CLIENT_REDELIVERS, isOfSession: true });
     this.#host = host;
+    this.#xa = new XaResource(host, (session) => this.create(session));
   }
 
   /** Call this for each command of the connection. */
-  onCommand({ commandId }: Request): void {
-    if (this.#incomplete.size === 0) return;
-    for (const [transaction, missing] of this.#incomplete)
-      if (commandId === missing) this.#incomplete.set(transaction, missing + 1);
+  onCommand(command: Request): void {
+    this.#numbers.onCommand(command);
+    this.#xa.onCommand(command);
   }
 
-  /** Returns the transaction for a command of this session. */
-  join(id: Id, session: Session): ClientTransaction | Refusal | null {
-    if (id?.kind !== 'LocalTransactionId') return id && NO_XA;
-    const transaction = this.find(id.value);
-    if (transaction === null) return UNKNOWN_TRANSACTION;
+  /** Returns the transaction for a command of this session. See `XaResource.transactionOf` for `repeated`. */
+  join(id: Id, session: Session): ClientTransaction | Refusal | 'repeated' | null {
+    if (id === null) return null;
+    const transaction =
+      id.kind === 'XaTransactionId'
+        ? this.#xa.transactionOf(id)
+        : (this.find(id.value) ?? UNKNOWN_TRANSACTION);
+    if (!(transaction instanceof ClientTransaction)) return transaction;
     transaction.session = session.sends.session;
     transaction.session.hasTimedOut = false;
-    if (session.consumers.size === 0) this.#incomplete.delete(transaction);
+    if (session.consumers.size === 0) this.#numbers.forget(transaction);
     return transaction;
+  }
+
+  /** Lets the transaction fail, if it is open. */
+  fail(id: Id, why: Refusal): void {
+    if (id !== null) this.#find(id)?.fail(why);
   }
 
   /** Passes an acknowledgement to its consumer. Outside of a transaction, one that comes too late does no harm. */
   acknowledge(ack: CommandOf<'MessageAck'>, session: Session): Refusal | null {
     const isFinal = ack.ackType === ACK.standard || ack.ackType === ACK.individual;
     const transaction = isFinal ? this.join(ack.transactionId, session) : null;
+    if (transaction === 'repeated') return null;
     if (transaction instanceof Refusal) return transaction;
     const isKnown = session.consumers.get(ack.consumerId.value)?.acknowledge(ack, transaction);
     if (transaction === null) return null;
-    this.#incomplete.delete(transaction);
+    this.#numbers.forget(transaction);
     if (isKnown !== true) transaction.fail(INTERRUPTED);
     if (isKnown === false && this.#host.info.isReconnect) this.#disordered.add(transaction);
     return null;
@@ -69,31 +83,48 @@ export class OpenWireTransactions extends Transactions<number> {
   step(info: CommandOf<'TransactionInfo'>): void {
     const { answer, client, replay } = this.#host;
     const { transactionId: id, step } = info;
-    if (id?.kind !== 'LocalTransactionId' || !Object.values<number>(TRANSACTION).includes(step))
-      return answer(info, NO_XA);
+    if (step === TRANSACTION.recover) return this.#xa.recover(info);
+    if (id === null || !(id.kind === 'XaTransactionId' ? XA_STEPS : LOCAL_STEPS).includes(step))
+      return answer(info, unsupported(`step ${step} of such a transaction`, 'Check the client library'));
+    const found = this.#find(id);
+    if (found !== null && this.#disordered.has(found) && LAST_STEPS.includes(step)) {
+      found.rollback();
+      // After an answer, the client would keep its copies for a retry, even on a new connection.
+      return this.#host.reconnect();
+    }
+    if (id.kind === 'XaTransactionId') return this.#xa.step(info, id);
     if (step === TRANSACTION.begin) {
-      const begun = this.find(id.value) ?? this.begin(id.value, new ClientSession(client.context.clock));
-      if (replay.mayGoOn && !(begun instanceof Refusal)) this.#incomplete.set(begun, info.commandId + 1);
+      const begun = found ?? this.begin(id.value, new ClientSession(client.context.clock));
+      if (replay.mayGoOn && !(begun instanceof Refusal)) this.#numbers.watch(begun, info);
       return answer(info, begun instanceof Refusal ? begun : null);
     }
     const transaction = this.close(id.value);
     if (transaction === null)
       return answer(info, step === TRANSACTION.commit ? rolledBack(UNKNOWN_TRANSACTION) : null);
-    const isWhole = (this.#incomplete.get(transaction) ?? info.commandId + 1) === info.commandId + 1;
-    this.#incomplete.delete(transaction);
-    if (step === TRANSACTION.rollback || this.#disordered.has(transaction)) {
+    const isWhole = this.#numbers.isUnbroken(transaction, info);
+    if (step === TRANSACTION.rollback) {
       transaction.rollback();
-      // After an answer, the client would keep its copies for a retry, even on a new connection.
-      return this.#disordered.has(transaction) ? this.#host.reconnect() : answer(info);
+      return answer(info);
     }
     if (!isWhole) transaction.fail(INTERRUPTED);
-    transaction.commit((failure) => {
-      if (failure === null) return answer(info);
-      transaction.session.refuse(() => {
-        // The client may now give up on the messages that it has received.
-        if (failure.reason !== 'timeout') transaction.session.onSendRefused(failure);
-        answer(info, rolledBack(failure));
-      });
-    });
+    transaction.commit((failure) =>
+      failure === null
+        ? answer(info)
+        : transaction.session.refuseCommit(failure, () => answer(info, rolledBack(failure))),
+    );
+  }
+
+  override keepOutcomesOf(link: object): void {
+    super.keepOutcomesOf(link);
+    this.#xa.keepOutcomesOf(link);
+  }
+
+  override abandonAll(isServersDoing: boolean): void {
+    super.abandonAll(isServersDoing);
+    this.#xa.close();
+  }
+
+  #find(id: NonNullable<Id>): ClientTransaction | null {
+    return id.kind === 'XaTransactionId' ? this.#xa.find(id) : this.find(id.value);
   }
 }

@@ -1,0 +1,158 @@
+/**
+ * The XA branches that only the active server knows, and the connections that work in them. A branch belongs to the server,
+ * because several connections can join it. Source: docs/clients/xa.md.
+ *
+ *     open ──► proposed ──► prepared       (kept for as long as a consumer may have its messages)
+ *       └─────────┴──► failed
+ */
+import { assert } from '../../../base/index.ts';
+import type { JmsContext } from './context.ts';
+import type { Refusal } from './errors.ts';
+import type { JmsClient } from './jms-client.ts';
+import type { ClientTransaction } from './transactions.ts';
+import { FAILURES } from './xa-errors.ts';
+
+/** A client repeats each branch that it has joined at every failover, so there can be many. */
+const FAILED_MAX = 100_000;
+
+/** A connection that works in branches. */
+export interface BranchMember {
+  readonly client: JmsClient;
+  /** True once it has shared a branch with another connection. */
+  hasJoined: boolean;
+  /** The branch has ended, or has failed. */
+  release(branch: OpenBranch): void;
+  /** Makes the client give up the messages that it has. */
+  reconnect(): void;
+}
+
+export class OpenBranch {
+  readonly xid: string;
+  readonly transaction: ClientTransaction;
+  /** Each with the number of its sessions that have begun to work in the branch, and have not ended. */
+  readonly members = new Map<BranchMember, number>();
+  /** Whether both servers know that several connections may work in it. */
+  join: 'unknown' | 'proposed' | 'stored' = 'unknown';
+  #stage: 'open' | 'proposed' | 'prepared' = 'open';
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(xid: string, transaction: ClientTransaction) {
+    this.xid = xid;
+    this.transaction = transaction;
+  }
+
+  get stage(): 'open' | 'proposed' | 'prepared' {
+    return this.#stage;
+  }
+
+  associationsOf(member: BranchMember): number {
+    return this.members.get(member) ?? 0;
+  }
+
+  /** True if an operation for it is not committed yet. `retry` is then called afterwards. */
+  defers(retry: () => void): boolean {
+    return (this.#stage === 'proposed' || this.join === 'proposed') && this.#waiting.push(retry) > 0;
+  }
+
+  advance(to: 'proposed' | 'prepared'): void {
+    assert(
+      this.#stage === (to === 'proposed' ? 'open' : 'proposed'),
+      `a branch can't change from ${this.#stage} to ${to}`,
+    );
+    this.#stage = to;
+  }
+
+  /** Call this after each operation for it. */
+  resume(): void {
+    for (const retry of this.#waiting.splice(0)) retry();
+  }
+}
+
+export class OpenBranches {
+  readonly #context: JmsContext;
+  readonly #open = new Map<string, OpenBranch>();
+  /** Those that can only be rolled back, and that hold no work. A later join must not revive them. */
+  readonly #failed = new Map<string, Refusal>();
+
+  constructor(context: JmsContext) {
+    this.#context = context;
+  }
+
+  get(xid: string): OpenBranch | null {
+    return this.#open.get(xid) ?? null;
+  }
+
+  failureOf(xid: string): Refusal | null {
+    return this.#failed.get(xid) ?? null;
+  }
+
+  /** Begins the branch, or joins it. `create` returns the transaction for a new one. */
+  associate(xid: string, member: BranchMember, create: () => ClientTransaction): OpenBranch {
+    const branch = this.#open.get(xid) ?? new OpenBranch(xid, create());
+    this.#open.set(xid, branch);
+    branch.members.set(member, branch.associationsOf(member) + 1);
+    if (branch.members.size > 1) for (const one of branch.members.keys()) one.hasJoined = true;
+    return branch;
+  }
+
+  /**
+   * Calls `done` when a takeover would know of all connections in the branch. The next connection may join it after a takeover,
+   * so this also holds for the first, if that has joined others before.
+   */
+  dissociate(branch: OpenBranch, member: BranchMember, done: () => void): void {
+    const { mayPropose, propose } = this.#context;
+    const { xid, transaction } = branch;
+    branch.members.set(member, branch.associationsOf(member) - 1);
+    if (transaction.failure === null) transaction.startTimeout();
+    if (branch.join === 'unknown' && member.hasJoined && mayPropose('xaJoin')) {
+      branch.join = 'proposed';
+      propose({ type: 'xaJoin', xid }, () => {
+        branch.join = 'stored';
+        branch.resume();
+      });
+    } else if (branch.join === 'unknown' && branch.members.size > 1) transaction.fail(FAILURES.format);
+    if (!branch.defers(done)) done();
+  }
+
+  /** Undoes the work of a branch that is not proposed, and refuses its commit. Call `deliverReady` afterwards. */
+  fail(xid: string, why: Refusal): void {
+    const branch = this.#open.get(xid);
+    if (branch !== undefined) this.remove(branch);
+    this.#failed.set(xid, branch?.transaction.fail(why) ?? this.#failed.get(xid) ?? why);
+    if (this.#failed.size <= FAILED_MAX) return;
+    for (const oldest of this.#failed.keys()) {
+      if (this.#failed.size <= 0.99 * FAILED_MAX) return;
+      this.#failed.delete(oldest);
+    }
+  }
+
+  /** Call this when the manager has rolled the branch back. */
+  forgetFailure(xid: string): void {
+    this.#failed.delete(xid);
+  }
+
+  remove(branch: OpenBranch): void {
+    if (this.#open.get(branch.xid) === branch) this.#open.delete(branch.xid);
+    for (const member of branch.members.keys()) member.release(branch);
+  }
+
+  /** Call this when a connection has ended, after its consumers. */
+  leave(branch: OpenBranch, member: BranchMember): void {
+    branch.members.delete(member);
+    if (branch.stage === 'open') this.fail(branch.xid, FAILURES.interrupted);
+    else this.releaseIfAlone(branch);
+  }
+
+  /** Without a connection, a prepared branch needs only its locks. */
+  releaseIfAlone(branch: OpenBranch): void {
+    if (branch.stage !== 'prepared' || branch.members.size > 0) return;
+    this.remove(branch);
+    branch.transaction.resolve('rollback', false);
+  }
+
+  /** Call this when this server is no longer active. */
+  clear(): void {
+    this.#open.clear();
+    this.#failed.clear();
+  }
+}
