@@ -421,6 +421,18 @@ export const METRICS: readonly Metric[] = [
     'Temporary queues and topics.',
     ({ counts }) => counts.temporaryQueues,
   ),
+  gauge('xa_branches', 'XA branches that are prepared, and that an operator has decided.', ({ status }) => [
+    [{ state: 'prepared' }, status.xaBranches?.prepared ?? 0],
+    [{ state: 'heuristic' }, status.xaBranches?.heuristic ?? 0],
+  ]),
+  gauge(
+    'xa_oldest_branch_age_seconds',
+    'Age of the oldest prepared XA branch; 0 if there is none.',
+    ({ status, now }) => {
+      const at = status.pairTime ?? now;
+      return Math.max(0, at - (status.xaBranches?.oldest?.preparedAt ?? at)) / 1000;
+    },
+  ),
   gauge('amqp_waiting', '1: AMQP clients are not served yet; the status shows why.', ({ status }) =>
     Number(status.amqpWaits !== undefined),
   ),

@@ -6,6 +6,7 @@ import type {
   FailedCheck,
   DropAccount,
   ForwardReport,
+  BranchReport,
   LimitReport,
   MoreQueues,
   ProfileReport,
@@ -83,6 +84,7 @@ export type ServerStatus = ReportedStatus &
     memory?: MemoryReport;
     /** The limits of the pair that are nearly reached. Only on the active server. */
     limits?: readonly LimitReport[];
+    xaBranches?: BranchReport;
     /** Absent while clients hold little memory. */
     clientMemory?: MemoryUse;
     /** Some of the producers that have been waiting for space in a queue. */

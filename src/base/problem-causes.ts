@@ -55,6 +55,7 @@ export const PROBLEM_CAUSES = {
   limitReached: cause('pair', 'critical', 'a limit of the pair has refused clients'),
   limitNear: cause('pair', 'warning', 'a limit of the pair is nearly reached'),
   checkFailed: cause('pair', 'warning', 'a bug keeps a server from one of its checks'),
+  oldBranch: cause('pair', 'warning', 'an XA branch has been prepared for ten minutes'),
   slowLine: cause('pair', 'minor', 'the line slows down producers'),
 
   missingMessages: cause('store', 'critical', 'messages were set aside'),

@@ -125,6 +125,8 @@ export const cliErrors = {
     `no file ${path} is set aside on a server that is responding; \`lockstep repository aside\` lists the files`,
   LS_CLI_FORWARD: (name: string, what = 'forward') =>
     `there is no ${what} ${name}; \`lockstep forward list\` shows all forwards`,
+  LS_CLI_BRANCH: (typed: string, matches: number) =>
+    `${matches === 0 ? 'no XA branch matches' : `${matches} XA branches match`} ${typed}. Copy the XID from \`lockstep transaction list\``,
   LS_CLI_RETAINED: (topic: string, hasSubtopics: boolean) =>
     `${topic} has no retained message; \`lockstep retained list${hasSubtopics ? ` ${topic}\` shows the topics below it` : '` shows all topics'}`,
   LS_CLI_STILL_RUNNING: (server: string, pid: number, seconds: number) =>

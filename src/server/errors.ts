@@ -96,6 +96,13 @@ export const queueApiErrors = {
     `client ${clientId} is not connected and has no session; \`lockstep clients list --all\` shows all clients`,
 } as const;
 
+export const transactionErrors = {
+  LS_XA_DECISION: (state: string) =>
+    `the XA branch is ${state}. Only a prepared one can be decided, and only a decided one forgotten. See \`lockstep transaction list\``,
+  LS_XA_QUEUE: (queue: string, xid: string) =>
+    `a prepared XA branch needs the queue ${queue}. Let its transaction manager finish it first. See \`lockstep transaction show ${xid}\``,
+} as const;
+
 export const messageTaskErrors = {
   LS_QUEUE_CHOICE: (issue: 'none' | 'same' | 'replaced') =>
     ({

@@ -46,7 +46,18 @@ function collectFingerprints(typed: string, before: readonly string[] = []): str
 /** Commands that need nothing but the admin API, with all their subcommands. */
 const API_COMMANDS = [
   ...['status', 'problems', 'web', 'log', 'report', 'doctor', 'wait', 'backup', 'store'],
-  ...['queue', 'move', 'forward', 'retained', 'watch', 'clients', 'trigger', 'service', 'repository'],
+  ...[
+    'queue',
+    'transaction',
+    'move',
+    'forward',
+    'retained',
+    'watch',
+    'clients',
+    'trigger',
+    'service',
+    'repository',
+  ],
   ...['user', 'group', 'rule', 'access', 'operator', 'directory'],
   ...['apply', 'profiles set', 'switchover', 'stop', 'restart', 'reload', 'force-active'],
 ];

@@ -25,13 +25,20 @@ const COLUMNS: Readonly<Record<string, (row: QueueRow, now: number, isServing: b
   'redelivered/s': ({ rates }) => known(rates?.redelivered, rateText),
 };
 
+const inDoubtNote = ({ inDoubt = 0 }: QueueRow): string[] =>
+  inDoubt === 0 ? [] : [`${countText(inDoubt)} in doubt`];
+
 /** `now`: pair time (ms). */
 export function queueTable(rows: readonly QueueRow[], now: number, isServing = true): string[] {
   const lines = [
     { cells: ['queue', ...Object.keys(COLUMNS)], notes: [] },
     ...rows.map((row) => ({
       cells: [quoteClientId(row.name), ...Object.values(COLUMNS).map((cell) => cell(row, now, isServing))],
-      notes: [...(row.stall ? [STALL_LABELS[row.stall.cause]] : []), ...queueRemarks(row)],
+      notes: [
+        ...(row.stall ? [STALL_LABELS[row.stall.cause]] : []),
+        ...inDoubtNote(row),
+        ...queueRemarks(row),
+      ],
     })),
   ];
   const widths: number[] = [];
@@ -64,7 +71,9 @@ export function flowLines(row: QueueRow, now: number): string[] {
     `${rateText(rates[key])} per second, ${countText(totals[key])} since this server became active`;
   return [
     ...(stall ? [`not moving   ${stripUnprintable(stallText(stall))}`] : []),
-    `messages     ${known(ready)} ready, ${known(unacknowledged)} unacknowledged, ${known(delayed)} delayed${retries}, ${countText(deadLetters)} dead; ${bytesText(bytes)}`,
+    `messages     ${known(ready)} ready, ${known(unacknowledged)} unacknowledged${inDoubtNote(row)
+      .map((note) => ` (${note})`)
+      .join('')}, ${known(delayed)} delayed${retries}, ${countText(deadLetters)} dead; ${bytesText(bytes)}`,
     ...(oldestAt === null ? [] : [`oldest       ${durationText(now - oldestAt)}`]),
     `in           ${traffic('received')}`,
     `acknowledged ${traffic('acknowledged')}`,

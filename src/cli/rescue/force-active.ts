@@ -7,6 +7,8 @@ import { otherServer, required, type ServerName } from '../../base/index.ts';
 import { forceLoss, hasForeignRecord, obstacleOf, verdict } from '../../core/verdict/index.ts';
 import { serversOf, type ReachedPair } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
+import { nullIfUnavailable } from '../access/active-server.ts';
+import { branchLines } from '../queues/transaction.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
@@ -48,6 +50,15 @@ export function addForceActiveCommand(program: Command): void {
         console.log(
           `If the ${other} comes back, it sets aside what is missing here. To see it, run lockstep salvage list on its machine.`,
         );
+        const page = await nullIfUnavailable(() => own.get('/transactions', {}));
+        if (page !== null && page.matches > 0)
+          console.log(
+            [
+              '',
+              'These XA branches may have had their outcome in the history that is missing. Compare them with their transaction managers:',
+              ...branchLines(page),
+            ].join('\n'),
+          );
       } else {
         console.error(
           `force-active ${report.kind === 'refused' ? 'was refused' : 'failed'}: ${report.why} (see docs/EMERGENCY.md) [${report.code}]`,

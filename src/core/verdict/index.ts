@@ -75,3 +75,10 @@ export {
 } from './problem.ts';
 export { FLOW_WORDS, openProblems, type OpenProblems } from './problems.ts';
 export { type LimitReport } from './limit-problem.ts';
+export {
+  BEFORE_FORCE_TEXT,
+  BRANCH_STATE_TEXTS,
+  BRANCH_STATES,
+  BRANCH_WARNINGS,
+  type BranchReport,
+} from './branch-report.ts';

@@ -8,6 +8,7 @@ import {
   type MemoryReport,
 } from '../../base/index.ts';
 import { NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
+import { branchFacts, type BranchReport } from './branch-report.ts';
 import { forwardFindings, type ForwardReport } from './forward-report.ts';
 import { limitFacts, type LimitReport } from './limit-problem.ts';
 import { PARTIAL_OUTAGES } from './outage.ts';
@@ -49,6 +50,7 @@ export type ProblemStatus = ReportedStatus &
     profile?: ProfileReport | undefined;
     certificate?: CertificateReport | undefined;
     limits?: Listed<LimitReport>;
+    xaBranches?: BranchReport | undefined;
     changedCertificate?: ChangedFile | undefined;
     failedChecks?: Listed<FailedCheck>;
     unready?: Listed<Unready>;
@@ -142,6 +144,7 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
   if (active !== undefined) yield* memoryFacts(active);
   yield* limitFacts(active?.limits);
+  yield* branchFacts(active?.xaBranches, active?.pairTime ?? now);
   yield* profileFacts(both);
 }
 

@@ -1,4 +1,5 @@
 /** Puts each fact that is a problem into words. */
+import { branchWording } from './branch-report.ts';
 import { limitWording } from './limit-problem.ts';
 import { memoryWording } from './memory-problem.ts';
 import { countText, dateText, otherServer, PROBLEM_CAUSES } from '../../base/index.ts';
@@ -55,6 +56,8 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'limitReached':
     case 'limitNear':
       return limitWording(fact);
+    case 'oldBranch':
+      return branchWording(fact);
     case 'listenerMissing':
       return {
         subject: 'Listeners',

@@ -11,6 +11,7 @@ import type {
   StateMemoryReport,
 } from '../../base/index.ts';
 import type { ReplicationReport, UnmetNeed } from '../pair/index.ts';
+import type { BranchFact } from './branch-report.ts';
 import type { ForwardCause, ForwardReport } from './forward-report.ts';
 import type { LimitFact } from './limit-problem.ts';
 import type { ProfileFact } from './profile-report.ts';
@@ -102,6 +103,7 @@ export type ProblemFact =
   | ProfileFact
   | MemoryFact
   | LimitFact
+  | BranchFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 

@@ -73,6 +73,8 @@ export type QueueFlow = Readonly<{
   ready: number;
   unacknowledged: number;
   delayed: number;
+  /** The unacknowledged messages that prepared XA branches have locked. */
+  inDoubt: number;
   /** The delayed messages that wait for redelivery. */
   retrying: number;
   /** As `oldestAt`, but a message counts only from its delivery time. Null if none is due. */

@@ -61,6 +61,8 @@ export type StallFacts = Readonly<{
   isForTopics?: boolean;
   ready: number;
   unacknowledged: number;
+  /** Those of them that prepared XA branches have locked. */
+  inDoubt?: number;
   /** Messages that wait for their delivery time, and the time until the first is due. */
   delayed: number;
   delayedMs: number;
@@ -109,6 +111,8 @@ export function stallOf(facts: StallFacts): QueueStall | null {
       todo: 'run lockstep to see how it is repaired',
     };
   if (ready + unacknowledged + retrying === 0) return delayed === 0 ? null : delayedStall(facts);
+  const inDoubt = inDoubtStall(facts);
+  if (inDoubt !== null) return inDoubt;
   if (consumers.some(({ isPassedOver }) => isPassedOver)) return exclusiveStall(facts);
   if (consumers.length > 0)
     return (
@@ -139,6 +143,25 @@ const delayedStall = ({ delayed, delayedMs }: StallFacts): QueueStall => ({
   why: `${countWithNoun(delayed, 'message is', 'messages are')} delayed by the producer, and the next is due in ${durationText(delayedMs)}`,
   todo: "wait, or check the producer's delivery delay",
 });
+
+/** Nothing else waits, or what waits may be behind the locked messages. */
+function inDoubtStall({
+  inDoubt = 0,
+  ready,
+  unacknowledged,
+  ageMs,
+  rates,
+  consumers,
+}: StallFacts): QueueStall | null {
+  const isAll = ready === 0 && unacknowledged === inDoubt && rates.acknowledged === 0;
+  const holdsOthers = ready > 0 && consumers.length > 0 && consumers.every(isIdle);
+  if (inDoubt === 0 || ageMs < WAIT_MS || !(isAll || holdsOthers)) return null;
+  return {
+    cause: 'notAcknowledging',
+    why: `${countWithNoun(inDoubt, 'message is', 'messages are')} in doubt, in prepared XA transactions`,
+    todo: 'check their transaction manager; lockstep transaction list shows which it is',
+  };
+}
 
 function exclusiveStall(facts: StallFacts): QueueStall | null {
   const consumers = facts.consumers.filter(({ isPassedOver }) => isPassedOver !== true);

@@ -35,6 +35,7 @@ import { sessionFlowSchema } from './queue-flow-schema.ts';
 import { amqpDetails, amqpDetailsOf } from './amqp-details.ts';
 import { powerCutWait, waitSummary } from './client-waits.ts';
 import { endpoint, refusedResult } from './admin-endpoint.ts';
+import { refuseIfPrepared } from './transactions.ts';
 
 /** Maximum number of sessions in one answer, and of filters for one session. */
 const CLIENTS_MAX = 100;
@@ -319,6 +320,8 @@ async function end(server: Server, named: NamedClient): Ended {
       'LS_CLIENT_UNKNOWN',
       clientApiErrors.LS_CLIENT_UNKNOWN(JSON.stringify(truncateId(clientId))),
     );
+  const prepared = refuseIfPrepared(server.broker, 'amqp' in session ? session.amqp.durables : []);
+  if (prepared !== null) return prepared;
   const messages = session.queue.length;
   if (!(await endAndCommit(server, [session]))) return unconfirmedResult();
   server.log.write({
@@ -340,6 +343,8 @@ async function unsubscribe(
       'LS_CLIENT_NO_SUBSCRIPTION',
       clientApiErrors.LS_CLIENT_NO_SUBSCRIPTION(JSON.stringify(truncateId(clientId)), quotedName),
     );
+  const prepared = refuseIfPrepared(server.broker, [durable]);
+  if (prepared !== null) return prepared;
   const messages = durable.queue.length;
   if ((await withCommitTimeout(server.clock, removeDurable(server, durable))) === 'unconfirmed')
     return unconfirmedResult();
@@ -366,7 +371,8 @@ async function purge(
     const away = found.filter(({ clientId, amqp }) =>
       amqp === undefined
         ? connections.connectionOf(clientId) === null
-        : (findAmqpClient(server, clientId)?.detachedAt ?? null) !== null,
+        : (findAmqpClient(server, clientId)?.detachedAt ?? null) !== null &&
+          refuseIfPrepared(server.broker, amqp.durables) === null,
     );
     [found, queues] = [[], 0];
     sessions += away.length;

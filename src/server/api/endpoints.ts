@@ -70,6 +70,7 @@ import { restartEndpoint, stopEndpoint } from './stop.ts';
 import { subscriptionEndpoint } from './subscriptions.ts';
 import { switchoverEndpoint } from './switchover.ts';
 import { topicsEndpoint } from './topics.ts';
+import { transactionCommandEndpoint, transactionsEndpoint } from './transactions.ts';
 import { trendsEndpoint } from './trends.ts';
 import {
   triggerMuteEndpoint,
@@ -91,6 +92,7 @@ export const endpoints = {
   'GET /queues': longestQueuesEndpoint,
   'GET /declared-queues': declaredQueuesEndpoint,
   'GET /queue-history': queueHistoryEndpoint,
+  'GET /transactions': transactionsEndpoint,
   'GET /topics': topicsEndpoint,
   'GET /access': accessEndpoint,
   'GET /services': servicesEndpoint,
@@ -120,6 +122,7 @@ export const endpoints = {
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,
   'POST /subscriptions': subscriptionEndpoint,
+  'POST /transactions': transactionCommandEndpoint,
   'POST /browse': browseEndpoint,
   'POST /payload': payloadEndpoint,
   'POST /queue-messages': queueMessagesEndpoint,

@@ -41,6 +41,7 @@ import {
   type QueueResult,
 } from './queue-command-schema.ts';
 import { requireFormat } from './require-format.ts';
+import { refuseIfPrepared } from './transactions.ts';
 
 type Definition = Extract<QueueCommand, { type: 'create' | 'set' }>;
 type Pause = Extract<QueueCommand, { type: 'pause' | 'resume' }>;
@@ -132,6 +133,13 @@ async function removeAll(
   if (body.type !== 'purge' && isInProfile(server, body.name)) return inProfile(body.name, 'delete');
   const found = sharedQueue(server, body.name);
   if (found === null) return unknown(body.name);
+  const isOfLetters = body.type === 'purge' && body.deadLetters === true;
+  const letters = server.broker.queues.get(deadLetterQueueOf(body.name));
+  const prepared = refuseIfPrepared(
+    server.broker,
+    body.type !== 'purge' ? [found, letters] : [isOfLetters ? letters : found],
+  );
+  if (prepared !== null) return prepared;
   return body.type === 'purge' ? purge(server, body, tally) : deleteQueue(server, found, tally);
 }
 

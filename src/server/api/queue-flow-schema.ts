@@ -22,6 +22,7 @@ export const queueFlowFields = {
       'Messages that wait for a consumer. The fields from here to `stall` are absent on the standby and in older releases.',
     ),
   unacknowledged: z.number().optional(),
+  inDoubt: z.number().optional().describe('Those of them that prepared XA branches have locked.'),
   delayed: z.number().optional().describe('Messages that wait for their delivery time or for redelivery.'),
   retrying: z.number().optional().describe('Those of them that wait for redelivery.'),
   waitingSince: timestamp

@@ -18,6 +18,7 @@ import { salvageReportSchema } from '../monitoring/salvage-monitor.ts';
 import { WORST_QUEUES_MAX, type ListedQueues } from '../monitoring/worst-queues.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { endpoint } from './admin-endpoint.ts';
+import { branchReport } from './transactions.ts';
 import { allQueueReports, declaredQueueSchema } from './declared-queues.ts';
 import { dropAccountSchema, dropAccountsOf } from './queue-facts.ts';
 import { forwardSchema, forwardReportsOf } from '../../features/forwards/server/forward-endpoints.ts';
@@ -271,6 +272,19 @@ export const statusEndpoint = endpoint({
       })
       .optional()
       .describe('Absent in older releases.'),
+    xaBranches: z
+      .object({
+        prepared: z.number(),
+        heuristic: z
+          .number()
+          .describe('Those that an operator has decided, and that their manager has not forgotten.'),
+        oldest: z
+          .object({ clientId: z.string(), preparedAt: timestamp })
+          .nullable()
+          .describe('Of the prepared ones.'),
+      })
+      .optional()
+      .describe('Absent if there are none.'),
     limits: listOf(
       z.object({
         limit: z.string().describe('Its key in the profile, or the name of a fixed limit.'),
@@ -368,6 +382,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const { changedCertificate, unready } = server.readiness;
   const limits = server.limits.reports;
   const failedChecks = server.guard.failures;
+  const xaBranches = branchReport(server.broker);
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -396,6 +411,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     memory: server.memory(),
     ...(limits.length === 0 ? {} : { limits }),
+    ...(xaBranches && { xaBranches }),
     ...(clientMemory === null ? {} : { clientMemory }),
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
     ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),

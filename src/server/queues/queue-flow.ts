@@ -120,6 +120,7 @@ export function flowOf(
     isDamaged: queue.damagedFrom < Infinity,
     limit: dispatcher.limitReached,
     refusal: source.refusal?.why,
+    inDoubt: source.locked,
     oversizedBytes: dispatcher.oversizedBytes,
     // The messages of a shared subscription have no time of arrival.
     ageMs: now - (queue.oldestAt ?? samples.findLast(({ messages }) => messages === 0)?.at ?? first.at),
@@ -130,6 +131,7 @@ export function flowOf(
   return {
     ready,
     unacknowledged,
+    inDoubt: source.locked,
     delayed: delayed + retrying,
     retrying,
     waitingSince: delayed === queue.length ? null : source.delayed.waitingSince,

@@ -1,7 +1,7 @@
 /** The Queues page: a sorted and filtered list of the queues and durable subscriptions, or the one that the address names. */
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { countWithNoun, grantsText } from '../../base/index.ts';
+import { countWithNoun, grantsText, SERVERS } from '../../base/index.ts';
 import { isQueueFound, sortQueues, type QueueSort } from '../../core/verdict/index.ts';
 import { get } from '../api.ts';
 import { Card, DataTable, PageTitle, SearchField, Select } from '../components/index.ts';
@@ -13,6 +13,7 @@ import { whyForbidden, currentUser } from '../session.ts';
 import { activeServer, latestPair, route, type PairResponse } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { FailoverNote } from './messages/index.ts';
+import { BranchesCard } from './queues/branches-card.tsx';
 import { FamilySearchButton } from './queues/family-search.tsx';
 import { CreateButton } from './queues/queue-form.tsx';
 import { QueuePage } from './queues/queue.tsx';
@@ -109,6 +110,7 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
           </span>
         )}
       </PageTitle>
+      {seesAll && SERVERS.some((name) => pair[name]?.xaBranches !== undefined) ? <BranchesCard /> : null}
       {rows.length > 0 ? (
         <Card
           title={`${matches > rows.length ? `The first ${countText(rows.length)} of ` : ''}${countWithNoun(matches, 'queue')}`}

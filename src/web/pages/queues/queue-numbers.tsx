@@ -62,7 +62,11 @@ export function QueueNumbers({ queue }: Readonly<{ queue: QueueRow }>): JSX.Elem
       <NumberTiles
         rows={[
           { name: 'ready', value: knownText(ready) },
-          { name: 'unacknowledged', value: knownText(unacknowledged) },
+          {
+            name: 'unacknowledged',
+            value: knownText(unacknowledged),
+            note: queue.inDoubt ? `${countText(queue.inDoubt)} in doubt` : undefined,
+          },
           {
             name: 'delayed',
             value: knownText(delayed),

@@ -1,0 +1,53 @@
+/** Defines what the active server reports about XA branches that wait for their outcome, and the words for it. */
+import { countWithNoun, durationText } from '../../base/index.ts';
+
+/** A transaction manager needs milliseconds, and its recovery a minute or two. */
+const OLD_MS = 10 * 60_000;
+
+/** `heuristic`: those that an operator has decided. `oldest`: of the prepared ones, with its pair time. */
+export type BranchReport = Readonly<{
+  prepared: number;
+  heuristic: number;
+  oldest: Readonly<{ clientId: string; preparedAt: number }> | null;
+}>;
+
+export type BranchFact = Readonly<{ cause: 'oldBranch'; count: number; clientId: string; ageMs: number }>;
+
+export function* branchFacts(report: BranchReport | undefined, now: number): Generator<BranchFact> {
+  if (!report?.oldest) return;
+  const { clientId, preparedAt } = report.oldest;
+  if (now - preparedAt >= OLD_MS)
+    yield { cause: 'oldBranch', count: report.prepared, clientId, ageMs: now - preparedAt };
+}
+
+export function branchWording({ count, clientId, ageMs }: BranchFact) {
+  const subject = 'XA transactions';
+  const text = `${countWithNoun(count, 'branch is', 'branches are')} prepared, ${count === 1 ? '' : 'the oldest '}for ${durationText(ageMs)}, by the client ${JSON.stringify(clientId)}. Nobody gets its messages until it has an outcome.`;
+  return {
+    subject,
+    text,
+    detail: `${subject}: ${text}`,
+    todo: 'start that program, and check the recovery of its transaction manager. Decide the branch yourself only if the manager is gone for good',
+    command: 'lockstep transaction list',
+  };
+}
+
+export const BRANCH_STATES = ['prepared', 'heuristicCommit', 'heuristicRollback'] as const;
+
+export const BRANCH_STATE_TEXTS: Readonly<Record<(typeof BRANCH_STATES)[number], string>> = {
+  prepared: 'prepared',
+  heuristicCommit: 'committed by an operator',
+  heuristicRollback: 'rolled back by an operator',
+};
+
+export const BEFORE_FORCE_TEXT =
+  'It is from before force-active, so its manager may have committed and forgotten it. A rollback keeps its messages as dead letters.';
+
+/** What an operator must know before a command. */
+export const BRANCH_WARNINGS = {
+  commit:
+    'This delivers the messages that the branch has sent, and removes those that it has received. If its transaction manager rolls back, the other systems will not have this work.',
+  rollback:
+    'This drops the messages that the branch has sent, and redelivers those that it has received. If its transaction manager commits, the other systems will have this work twice.',
+  forget: 'After this, the pair no longer reports the decision to the recovery of its transaction manager.',
+} as const;
