@@ -28,7 +28,7 @@ const TABLE: Row[] = [
     LOOK,
     `/status /pair /problems /watch /metrics /events /history /trends
     /clients /client-waits /queues /access /services /forwards /triggers
-    /repositories /store /salvage /operators /profile /certificate`,
+    /repositories /store /salvage /operators /profile /certificate /transactions`,
   ),
   ...each('GET', 'decide', '/topics /store-cut'),
   ...each('POST', 'member run decide', '/registry'),
@@ -44,7 +44,7 @@ const TABLE: Row[] = [
     `/directory-test /stop /force-active /replace /ca-key /access /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
     /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
-    /operators /profile /apply /profile-part /web-link /web-session /subscriptions`,
+    /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [
     [route, READ, { source: 'queue', name: 'A.1' }],

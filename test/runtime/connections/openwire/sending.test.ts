@@ -96,7 +96,7 @@ test.each([
     { properties: encodeEntries([['AMQ_SCHEDULED_CRON', '0 * * * *']]) },
     /AMQ_SCHEDULED_DELAY.*UNSUPPORTED/,
   ],
-  ['in an XA transaction', { transactionId: { kind: 'XaTransactionId' } }, /XAException.*transacted session/],
+  ['in an XA branch that has not begun', { transactionId: { kind: 'XaTransactionId' } }, /LS_XA_INCOMPLETE/],
   ['for statistics', { destination: { kind: 'queue', name: 'ActiveMQ.Statistics.Broker' } }, /metrics/],
   ['for an empty list', { destination: { kind: 'topic', name: ', ,' } }, /has 0 destinations/],
 ] as const)('a message that is %s is refused, and its connection goes on', async (_, fields, expected) => {

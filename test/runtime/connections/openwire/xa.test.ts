@@ -1,0 +1,421 @@
+/** XA over OpenWire, with a simulated pair. Source: docs/clients/xa.md. */
+import { describe, expect, test } from 'vitest';
+import { LIMITS } from '../../../../src/base/index.ts';
+import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
+import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
+import { CURRENT_RELEASE, seventhRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
+import { XaClient, xidOf } from '../../../support/clients/xa-client.ts';
+import { AmqpPair, type AmqpPairOptions } from '../../../support/memory/amqp-pair.ts';
+import { guarded } from '../amqp/guarded-pair.ts';
+import { addSmallQueue, deadLetterReasons, stallOf } from '../jms/small-queue.ts';
+
+const [X, Y] = [xidOf('x'), xidOf('y')];
+const REPLY = [['replies', 'reply']] as const;
+const [RB, COMMFAIL, NO_FORMAT, TIMEOUT, HEURRB, HEURCOM, NOTA, PROTO, RMFAIL, DUPID] = [
+  100, 101, 104, 106, 6, 7, -4, -6, -7, -8,
+];
+
+async function upgraded(pair: AmqpPair): Promise<AmqpPair> {
+  void pair.server.replication.formats.raise('xa');
+  await pair.run(1_000);
+  return pair;
+}
+
+/** A client that has received the order. */
+async function withOrder(options: AmqpPairOptions = {}) {
+  const pair = await upgraded(await AmqpPair.start(options));
+  await pair.fill('orders', 'order');
+  const client = await XaClient.simulated(pair);
+  const receives = [...(await client.consume('orders', 1))];
+  const lengths = () => ({ orders: pair.lengthOf('orders'), replies: pair.lengthOf('replies') ?? 0 });
+  return { pair, client, receives, lengths };
+}
+
+const textsIn = async (pair: AmqpPair, queue: string): Promise<string[]> => {
+  const reader = await XaClient.simulated(pair);
+  await reader.consume(queue);
+  return reader.texts;
+};
+
+const decide = async (pair: AmqpPair, decision: 'commit' | 'rollback'): Promise<void> => {
+  pair.server.amqp.xa.resolve(pair.server.broker.branches.get(X), decision, null, () => undefined);
+  await pair.run(1_000);
+};
+
+describe('without faults', () => {
+  test('a prepared branch shows nothing until its commit, which can be repeated', async () => {
+    const { client, receives, lengths } = await withOrder();
+    expect(await client.prepare(X, { receives, sends: REPLY })).toBe('ok');
+    expect([lengths(), await client.recover()]).toEqual([{ orders: 1, replies: 0 }, [X]]);
+    expect([await client.ask(X, 'commitPrepared'), await client.ask(X, 'commitPrepared')]).toEqual([
+      'ok',
+      'ok',
+    ]);
+    expect([lengths(), await client.recover(), await client.ask(X, 'rollback')]).toEqual([
+      { orders: 0, replies: 1 },
+      [],
+      HEURCOM,
+    ]);
+  });
+
+  test('after a rollback the message stays with its consumer, which can commit it in another branch', async () => {
+    const { pair, client, receives, lengths } = await withOrder();
+    await client.prepare(X, { receives, sends: REPLY });
+    expect([await client.ask(X, 'rollback'), await textsIn(pair, 'orders')]).toEqual(['ok', []]);
+    await client.work(Y, { receives, sends: REPLY });
+    expect([await client.ask(Y, 'commit'), lengths()]).toEqual(['ok', { orders: 0, replies: 1 }]);
+  });
+
+  test('a branch without work writes nothing, and one that has only read a topic is prepared', async () => {
+    const pair = await upgraded(await AmqpPair.start());
+    const client = await XaClient.simulated(pair);
+    const seq = pair.server.broker.appliedSeq;
+    expect([await client.prepare(X, {}), pair.server.broker.appliedSeq]).toEqual(['readOnly', seq]);
+    await client.consume('topic://news', 0);
+    await pair.fill('topic://news', 'news');
+    expect([
+      await client.prepare(Y, { receives: client.messages }),
+      await client.ask(Y, 'commitPrepared'),
+    ]).toEqual(['ok', 'ok']);
+  });
+
+  test('steps in the wrong order get their codes', async () => {
+    const { client } = await withOrder();
+    const answers = async (...steps) => {
+      const all = [];
+      for (const step of steps) all.push(await client.ask(X, step));
+      return all;
+    };
+    expect(await answers('prepare', 'commit', 'commitPrepared', 'forget', 'rollback')).toEqual([
+      COMMFAIL,
+      NOTA,
+      NOTA,
+      NOTA,
+      'ok',
+    ]);
+    await client.work(X, { sends: REPLY });
+    expect(await answers('commitPrepared', 'prepare', 'forget', 'prepare')).toEqual([
+      PROTO,
+      'ok',
+      PROTO,
+      DUPID,
+    ]);
+    expect(await client.work(X, { sends: REPLY })).toBe(DUPID);
+  });
+
+  test('a branch can be suspended and joined, and its XID used again', async () => {
+    const { pair, client, lengths } = await withOrder();
+    const other = await XaClient.simulated(pair);
+    for (const replies of [3, 6]) {
+      for (const one of [client, other, client]) await one.work(X, { sends: REPLY });
+      expect([
+        await client.ask(X, 'prepare'),
+        await other.ask(X, 'commitPrepared'),
+        lengths().replies,
+      ]).toEqual(['ok', 'ok', replies]);
+    }
+  });
+
+  test('a session that was not ended rolls the branch back', async () => {
+    const { pair, client } = await withOrder();
+    await client.work(X, { sends: REPLY });
+    (await XaClient.simulated(pair)).begin(X);
+    await pair.run(100);
+    expect([await client.ask(X, 'prepare'), client.error]).toEqual([
+      COMMFAIL,
+      expect.stringContaining('has not ended'),
+    ]);
+  });
+
+  test('refused work is reported at the PREPARE, and by no ConnectionError', async () => {
+    const { client } = await withOrder({ amqp: { transactionMessagesMax: 1 } });
+    expect([await client.work(X, { sends: [...REPLY, ...REPLY] }), client.error]).toEqual(['ok', '']);
+    expect([await client.ask(X, 'prepare'), client.error]).toEqual([
+      RB,
+      expect.stringContaining('transactionMessagesMax'),
+    ]);
+    expect(await client.prepare(xidOf('x'.repeat(LIMITS.xidBytes)), { sends: REPLY })).toBe(RB);
+  });
+
+  test('the timeout ends an open branch, and never a prepared one', async () => {
+    const { pair, client, receives, lengths } = await withOrder({ amqp: { transactionTimeout: 1_000 } });
+    await client.work(Y, { receives });
+    await pair.run(2_000);
+    expect([await client.ask(Y, 'prepare'), await client.prepare(X, { receives })]).toEqual([TIMEOUT, 'ok']);
+    await pair.run(10_000);
+    expect([await client.ask(X, 'commitPrepared'), lengths().orders]).toEqual(['ok', 0]);
+  });
+
+  test('branches that their manager never ends make space for new ones once they have timed out', async () => {
+    const { pair, client } = await withOrder({ amqp: { sessionsMax: 1, transactionTimeout: 1_000 } });
+    await client.work(X, { sends: REPLY });
+    expect([await client.prepare(Y, { sends: REPLY }), client.error]).toEqual([
+      RB,
+      expect.stringContaining('sessionsMax'),
+    ]);
+    await pair.run(2_000);
+    expect([await client.prepare(xidOf('z'), { sends: REPLY }), await client.ask(X, 'prepare')]).toEqual([
+      'ok',
+      TIMEOUT,
+    ]);
+  });
+});
+
+describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => {
+  const interrupt = (pair: AmqpPair) => (fault === 'cut' ? pair.run(0) : pair.takeOver(fault));
+
+  test.each(['commitPrepared', 'rollback'] as const)(
+    'a prepared branch keeps its message locked until its %s',
+    async (step) => {
+      const { pair, client, receives, lengths } = await withOrder();
+      await client.prepare(X, { receives, sends: REPLY });
+      await interrupt(pair);
+      await client.failOver(pair);
+      await pair.run(2_000);
+      expect([await client.answersToReplay(), client.texts, await client.ask(X, step)]).toEqual([
+        ['ok', 'ok'],
+        [],
+        'ok',
+      ]);
+      await pair.run(1_000);
+      expect([lengths(), client.texts]).toEqual(
+        step === 'rollback' ? [{ orders: 1, replies: 0 }, ['order*']] : [{ orders: 0, replies: 1 }, []],
+      );
+    },
+  );
+
+  test.each([0, 1_000])(
+    'the replay of a committed branch changes nothing, with a pause of %i ms',
+    async (pauseMs) => {
+      const { pair, client, lengths } = await withOrder();
+      await client.prepare(X, { sends: REPLY });
+      await client.ask(X, 'commitPrepared');
+      await interrupt(pair);
+      await client.failOver(pair, pauseMs);
+      expect([await client.answersToReplay(), lengths().replies, client.error]).toEqual([
+        ['ok', 'ok', 'ok'],
+        1,
+        '',
+      ]);
+    },
+  );
+
+  test.each([
+    ['prepare', 0],
+    ['commit', 0],
+    ['prepare', 1_000],
+    ['commit', 1_000],
+  ] as const)(
+    'a branch that has lost its acknowledgement is refused at its %s, with a pause of %i ms',
+    async (step, pauseMs) => {
+      const { pair, client, receives, lengths } = await withOrder();
+      await client.work(X, { receives, sends: REPLY });
+      await interrupt(pair);
+      await client.failOver(pair, pauseMs);
+      expect([await client.ask(X, step), lengths()]).toEqual([COMMFAIL, { orders: 1, replies: 0 }]);
+    },
+  );
+
+  test('a joined branch is refused, although one connection replays all its own work', async () => {
+    const { pair, client, lengths } = await withOrder();
+    await client.work(X, { sends: REPLY });
+    await (await XaClient.simulated(pair)).work(X, { sends: REPLY });
+    await interrupt(pair);
+    await client.failOver(pair, 1_000);
+    expect([await client.ask(X, 'prepare'), lengths().replies]).toEqual([COMMFAIL, 0]);
+  });
+
+  test('a sender that begins each branch at once loses only the interrupted one', async () => {
+    const pair = await upgraded(await AmqpPair.start());
+    const client = await XaClient.simulated(pair);
+    await client.work(X, { sends: REPLY });
+    await interrupt(pair);
+    await client.failOver(pair);
+    expect([await client.ask(X, 'prepare'), await client.prepare(Y, { sends: REPLY })]).toEqual([
+      COMMFAIL,
+      'ok',
+    ]);
+  });
+});
+
+test('a later join does not revive a branch whose connection was lost', async () => {
+  const { pair, client, receives } = await withOrder();
+  await client.work(X, { receives });
+  client.close();
+  expect(await (await XaClient.simulated(pair)).prepare(X, { sends: REPLY })).toBe(COMMFAIL);
+});
+
+test('a connection that has joined before stores its next branch, which another may join after a takeover', async () => {
+  const { pair, client } = await withOrder();
+  const other = await XaClient.simulated(pair);
+  for (const one of [client, other]) await one.work(Y, { sends: REPLY });
+  await client.ask(Y, 'commit');
+  await client.work(X, { sends: REPLY });
+  await pair.takeOver('crash');
+  expect([
+    await (await XaClient.simulated(pair)).prepare(X, { sends: REPLY }),
+    pair.server.broker.branches.get(Y),
+  ]).toEqual([COMMFAIL, null]);
+});
+
+test("a repeat that the resource adapter rejects is no dead letter while the adapter's first attempt is open", async () => {
+  const { pair, client } = await withOrder();
+  client.begin(X);
+  await pair.takeOver('crash');
+  await client.failOver(pair);
+  const reject = async (): Promise<void> => {
+    await pair.run(3_000);
+    const order = client.messages.findLast((_, n) => client.texts[n].startsWith('order'));
+    client.acknowledge(null, order, {
+      ackType: ACK.poison,
+      cause: { className: 'java.lang.Throwable', message: 'Duplicate delivery to ActiveMQSession' },
+    });
+  };
+  await reject();
+  await pair.fill('orders', 'other');
+  await client.work(Y, { receives: [client.messages[client.texts.indexOf('other')]] });
+  expect(await client.ask(Y, 'commit')).toBe('ok');
+  await reject();
+  await pair.run(3_000);
+  expect([
+    client.texts.filter((text) => text === 'order*').length,
+    deadLetterReasons(pair, 'orders'),
+  ]).toEqual([3, []]);
+});
+
+describe('beside queues', () => {
+  test('PREPARE waits for space, and the commit overfills the queue', async () => {
+    const { pair, client } = await withOrder();
+    await addSmallQueue(pair, 1);
+    expect(await client.prepare(X, { sends: [['small', 'a']] })).toBe('ok');
+    await pair.fill('small', 'b');
+    const seq = pair.server.broker.appliedSeq;
+    expect([await client.prepare(Y, { sends: [['small', 'c']] }), pair.server.broker.appliedSeq]).toEqual([
+      'no answer',
+      seq,
+    ]);
+    expect([await client.ask(X, 'commitPrepared'), await textsIn(pair, 'small')]).toEqual(['ok', ['b', 'a']]);
+  });
+
+  test('later messages of its group wait for a locked message, and the status says so', async () => {
+    const pair = await upgraded(await AmqpPair.start());
+    const client = await XaClient.simulated(pair);
+    for (const [text, groupId] of [
+      ['a1', 'a'],
+      ['a2', 'a'],
+      ['b1', 'b'],
+    ])
+      client.send(null, 'orders', text, { groupId });
+    await client.prepare(X, { receives: (await client.consume('orders', 1, 1)).slice(0, 1) });
+    await pair.takeOver('crash');
+    const next = await XaClient.simulated(pair);
+    await next.consume('orders');
+    await pair.run(10_000);
+    expect([next.texts.map((text) => text.slice(0, 2)), stallOf(pair, 'orders')?.why]).toEqual([
+      ['b1'],
+      expect.stringContaining('in doubt'),
+    ]);
+    await next.ask(X, 'rollback');
+    await pair.run(400);
+    expect(next.texts.map((text) => text.slice(0, 2))).toEqual(['b1', 'a1', 'a2']);
+  });
+
+  test('a locked message outlasts its consumer and its expiry', async () => {
+    const pair = await upgraded(await AmqpPair.start());
+    await pair.fill('orders', { durable: true, body: 'order', ttl: 5_000 });
+    const client = await XaClient.simulated(pair);
+    await client.prepare(X, { receives: await client.consume('orders', 1) });
+    client.close();
+    await pair.run(15_000);
+    expect([await textsIn(pair, 'orders'), pair.lengthOf('orders')]).toEqual([[], 1]);
+  });
+
+  test('a message that was delivered directly is locked too', async () => {
+    const pair = await upgraded(
+      await AmqpPair.start({ queues: queuesFrom({ orders: { from: [], directDelivery: true } }) }),
+    );
+    const [client, producer] = [await XaClient.simulated(pair), await XaClient.simulated(pair)];
+    await client.consume('orders', 0);
+    producer.send(null, 'orders', 'order', { isPersistent: false });
+    await pair.until(() => client.messages.length > 0, 1_000);
+    expect(pair.lengthOf('orders')).toBe(0);
+    await client.prepare(X, { receives: client.messages });
+    client.close();
+    expect([await textsIn(pair, 'orders'), pair.lengthOf('orders')]).toEqual([[], 1]);
+  });
+
+  test("a client can't delete a queue that a branch sends to, and if it goes anyway the sends become dead letters", async () => {
+    const { pair, client } = await withOrder();
+    await client.prepare(X, { sends: REPLY });
+    await client.request({
+      kind: 'DestinationInfo',
+      destination: { kind: 'queue', name: 'replies' },
+      operation: DESTINATION.remove,
+    });
+    expect(client.error).toContain(X);
+    await pair.commit({ type: 'endQueue', name: 'replies' });
+    expect([await client.ask(X, 'commitPrepared'), deadLetterReasons(pair, 'replies')]).toEqual([
+      'ok',
+      [expect.stringContaining('was deleted')],
+    ]);
+  });
+});
+
+describe("an operator's decision", () => {
+  test.each([
+    ['commit', 'rollback', HEURCOM],
+    ['rollback', 'commitPrepared', HEURRB],
+  ] as const)('to %s is reported until the manager forgets it', async (decision, opposite, code) => {
+    const { pair, client } = await withOrder();
+    await client.prepare(X, { sends: REPLY });
+    await decide(pair, decision);
+    await pair.takeOver('crash');
+    const manager = await XaClient.simulated(pair);
+    expect([await manager.ask(X, opposite), await manager.recover()]).toEqual([code, [X]]);
+    expect([await manager.ask(X, 'forget'), await manager.recover()]).toEqual(['ok', []]);
+  });
+
+  test('to roll back takes the message from a consumer that would never redeliver it', async () => {
+    const { pair, client, receives } = await withOrder();
+    await client.prepare(X, { receives });
+    await decide(pair, 'rollback');
+    expect([client.isEnded, await textsIn(pair, 'orders')]).toEqual([true, ['order*']]);
+    const manager = await XaClient.simulated(pair);
+    expect([await manager.ask(X, 'rollback'), await manager.recover()]).toEqual(['ok', []]);
+  });
+});
+
+test('a user has its own branches, and a recovery user all', async () => {
+  for (const xaRecoveryUsers of [[], ['bob']]) {
+    const pair = await upgraded(await guarded({ xaRecoveryUsers }));
+    const as = (name: string) => XaClient.simulated(pair, { userName: name, password: name });
+    const [ann, bob] = [await as('ann'), await as('bob')];
+    await ann.prepare(X, { sends: REPLY });
+    await ann.work(Y, { sends: REPLY });
+    expect([await bob.recover(), await bob.ask(X, 'commitPrepared'), await bob.ask(Y, 'rollback')]).toEqual(
+      xaRecoveryUsers.length === 0 ? [[], RMFAIL, RMFAIL] : [[X], 'ok', 'ok'],
+    );
+  }
+});
+
+test('beside release 0.7.0, only commits with one phase and one connection work, and the format stays', async () => {
+  const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: seventhRelease() } });
+  const [client, other] = [await XaClient.simulated(pair), await XaClient.simulated(pair)];
+  expect([await client.prepare(X, { sends: REPLY }), client.error]).toEqual([
+    NO_FORMAT,
+    expect.stringContaining('lockstep store upgrade'),
+  ]);
+  await client.work(Y, { sends: REPLY });
+  expect([await client.ask(Y, 'commit'), await client.recover(), await client.ask(X, 'rollback')]).toEqual([
+    'ok',
+    [],
+    'ok',
+  ]);
+  for (const one of [client, other]) await one.work(X, { sends: REPLY });
+  expect([await client.ask(X, 'commit'), pair.lengthOf('replies'), pair.states]).toEqual([
+    NO_FORMAT,
+    1,
+    'ACTIVE/PASSIVE',
+  ]);
+  expect(pair.server.replication.formats.has('xa')).toBe(false);
+});

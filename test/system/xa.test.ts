@@ -1,0 +1,121 @@
+/**
+ * XA with real servers: the operator's commands, force-active, and a pair with release 0.7.0. Source: docs/clients/xa.md.
+ *
+ * @module-tag slow
+ */
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { otherServer, SERVERS } from '../../src/base/index.ts';
+import { XaClient, xidOf } from '../support/clients/xa-client.ts';
+import { listeningPair } from '../support/processes/listening-pair.ts';
+import { RELEASE_0_7, releasedProgram } from '../support/processes/releases.ts';
+import { Site } from './limits/site.ts';
+
+const [X, Y] = [xidOf('shop-1\u0000\u001b first'), xidOf('shop-1 second')];
+
+test('an operator lists, decides and forgets branches, and deletes no queue that one needs', async () => {
+  const site = await Site.start([]);
+  const run = (command: string, ...more: string[]) => site.pair.run(`${command} --on`, site.standby, more);
+  const client = await XaClient.real(site.port('openwire'), { clientId: 'shop' });
+  client.send(null, 'orders', 'order');
+  await client.prepare(X, { receives: await client.consume('orders', 1), sends: [['replies', 'reply']] });
+  await client.prepare(Y, { sends: [['replies', 'other']] });
+  await site.failOver();
+
+  expect((await run('transaction list')).output).toMatch(
+    new RegExp(`${X}\\n  prepared, .* old, client shop, 1 from orders, 1 to replies\\n${Y}`),
+  );
+  expect((await run('transaction show', 'first')).output).toMatch(
+    /as text +'shop-1. first'[^]*receives +1 message from orders: 0/,
+  );
+  expect((await run('queue list')).output).toMatch(/orders .* 1 in doubt/);
+  expect(await site.api.metrics()).toContain('lockstep_xa_branches{state="prepared"} 2');
+  for (const [command, ...more] of [
+    ['queue purge', 'orders', '--yes'],
+    ['queue delete', 'replies', '--yes'],
+  ])
+    expect(await run(command, ...more)).toMatchObject({
+      code: 3,
+      output: expect.stringMatching(`${X}.*LS_XA_QUEUE`),
+    });
+  expect((await run('queue remove', 'orders', '--all', '--yes')).output).toContain('consumer');
+  expect(await site.lengthOf('orders')).toBe(1);
+
+  for (const more of [
+    ['shop-1', '--why', 'a test', '--yes'],
+    [X, '--yes'],
+    [X, '--why', ' ', '--yes'],
+    [X, '--why', 'a test'],
+  ])
+    expect((await run('transaction commit', ...more)).code, more.join(' ')).not.toBe(0);
+  expect((await run('transaction forget', X, '--why', 'a test', '--yes')).output).toContain('LS_XA_DECISION');
+  expect((await run('transaction commit', 'first', '--why', 'the database has it', '--yes')).code).toBe(0);
+  expect((await run('transaction rollback', X, '--why', 'a test', '--yes')).output).toContain(
+    'committed by an operator',
+  );
+  expect([await site.lengthOf('orders'), await site.lengthOf('replies')]).toEqual([0, 1]);
+  expect((await run('log', '--orders')).output).toContain('the database has it');
+  expect((await run('transaction forget', X, '--why', 'its manager is gone', '--yes')).code).toBe(0);
+  expect(await (await XaClient.real(site.port('openwire'))).recover()).toEqual([Y]);
+});
+
+test('a restore brings back a branch that was committed: force-active lists it, and its rollback keeps the reply', async () => {
+  const site = await Site.start([]);
+  const { pair, active, standby } = site;
+  const file = join(pair.home, 'pair.backup');
+  const client = await XaClient.real(site.port('openwire'));
+  await client.prepare(X, { sends: [['replies', 'reply']] });
+  await site.lockstep('backup', '--output', file);
+  await client.ask(X, 'commitPrepared');
+  for (const name of [standby, active]) await site.stop(name);
+  await site.lockstep('restore', file, '--replace');
+  await pair.start(active).line(/does not serve/);
+  const forced = await pair.run('force-active', active, ['--why', 'a test'], `${standby} is off\n`);
+  expect(forced.output).toMatch(new RegExp(`${X}\\n.*from before force-active`));
+  const manager = await XaClient.real(site.port('openwire'));
+  await manager.prepare(Y, { sends: [['replies', 'new']] });
+  for (const xid of [X, Y]) expect(await manager.ask(xid, 'rollback')).toBe('ok');
+  expect([await site.lengthOf('replies'), await site.lengthOf('DLQ.replies')]).toEqual([0, 1]);
+});
+
+test('a pair with 0.7.0 refuses to prepare and can go back, until its stores are upgraded', async ({
+  skip,
+}) => {
+  const old = (await releasedProgram(RELEASE_0_7)) ?? skip();
+  const { pair, active, passive, portsOf } = await listeningPair(['openwire'], [], old);
+  const current = join(import.meta.dirname, '../../dist/cli/main.js');
+  const install = async (name: typeof active, main: string): Promise<void> => {
+    pair.server(name).kill('SIGTERM');
+    await pair.server(name).ended;
+    pair.hosts[name] = { ...pair.hosts[name], main };
+    pair.start(name);
+  };
+  const upgrade = () => pair.run('store upgrade --on', passive, ['--yes']);
+  expect((await pair.run('store upgrade --on', active, ['--yes'])).code).toBe(0);
+  await install(passive, current);
+  await pair.waitUntilProtected();
+  await install(active, old);
+  expect((await pair.waitUntilProtected()).active).toBe(passive);
+
+  const client = await XaClient.real(portsOf('openwire')[SERVERS.indexOf(passive)]);
+  expect([await client.prepare(X, { sends: [['replies', 'a']] }), client.error]).toEqual([
+    104,
+    expect.stringContaining('lockstep store upgrade'),
+  ]);
+  await client.work(Y, { sends: [['replies', 'b']] });
+  expect([await client.ask(Y, 'commit'), await client.recover()]).toEqual(['ok', []]);
+  expect((await upgrade()).output).toContain('LS_QUEUE_RELEASES');
+  await install(passive, old);
+  await pair.waitUntilProtected();
+
+  for (const name of [passive, active]) {
+    await install(name, current);
+    await pair.waitUntilProtected();
+  }
+  expect((await upgrade()).code).toBe(0);
+  const serving = (await pair.waitUntilProtected()).active;
+  const upgraded = await XaClient.real(portsOf('openwire')[SERVERS.indexOf(serving)]);
+  expect(await upgraded.prepare(X, { sends: [['replies', 'a']] })).toBe('ok');
+  await install(otherServer(serving), old);
+  await pair.server(otherServer(serving)).line(/LS_STORE_NEWER/);
+});
