@@ -20,6 +20,7 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   SECOND,
+  SEVENTH,
   SIXTH,
   THIRD,
 } from '../support/processes/releases.ts';
@@ -42,6 +43,7 @@ import {
 } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { GRANTS, readStomp, STOMP_GETS } from './stores/stomp-contents.ts';
+import { expectXa } from './stores/xa-contents.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
@@ -59,6 +61,7 @@ const STORES = [
   SIXTH,
   RELEASE_0_6,
   RELEASE_0_7,
+  SEVENTH,
 ];
 
 describe.each(STORES)('the stores of %s', (release) => {
@@ -69,6 +72,7 @@ describe.each(STORES)('the stores of %s', (release) => {
       const pair = await pairOfStores(release);
       const amqp = journalOf(release) >= 4 && release !== FOURTH ? await addListeners(pair, 'amqp') : null;
       const stomp = journalOf(release) >= 6 && release !== SIXTH ? await addListeners(pair, 'stomp') : null;
+      const openwire = journalOf(release) >= 7 ? await addListeners(pair, 'openwire') : null;
       const { active } = await pair.startBoth();
       for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
         const client = newClient(pair, active, clientId);
@@ -123,6 +127,7 @@ describe.each(STORES)('the stores of %s', (release) => {
         await labeller.endAsync();
       }
       if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
+      if (openwire !== null) await expectXa(openwire[active]);
       if (stomp !== null) {
         expect(await readStomp(stomp[active])).toEqual(STOMP_GETS);
         const { output } = await pair.run('operator list --on', active);

@@ -38,6 +38,8 @@ export const SIXTH = 'format-6';
 export const RELEASE_0_6 = '8152dfd';
 /** Release 0.7.0, which uses the same formats. */
 export const RELEASE_0_7 = '25abd09';
+/** Names the stores of format 7, which have XA branches. */
+export const SEVENTH = 'format-7';
 
 /** Each release with its commit, the oldest first. */
 export const RELEASES = [
@@ -60,6 +62,7 @@ export const journalOf = (commit: string): number =>
     [FOURTH, RELEASE_0_4],
     [FIFTH, RELEASE_0_5],
     [SIXTH, RELEASE_0_6, RELEASE_0_7],
+    [SEVENTH],
   ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;

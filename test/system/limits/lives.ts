@@ -13,6 +13,7 @@ import {
 import { maxOf } from './options.ts';
 import { TOPIC_ROWS } from './topics.ts';
 import { limitedForwards, LOWERED, TOTAL_ROWS } from './totals.ts';
+import { LARGEST_BRANCHES, MOST_BRANCHES } from './xa.ts';
 
 const highest = (...keys: string[]): string[] => keys.map((key) => `${key}=${maxOf(key)}`);
 
@@ -51,6 +52,8 @@ export const LIVES: Readonly<Record<string, Life>> = {
     rows: TOPIC_ROWS,
   },
   'the largest transactions and subscriptions': { settings: HIGHEST, rows: JMS_SIZE_ROWS },
+  'the largest XA branches': { settings: HIGHEST, rows: [LARGEST_BRANCHES] },
+  'the most XA branches': { settings: [], rows: [MOST_BRANCHES] },
   'the fixed totals': { settings: [], rows: JMS_TOTAL_ROWS },
   'the lowered totals': { settings: LOWERED, rows: TOTAL_ROWS, forwards: limitedForwards },
   'the most users, rules, operators and queues': { settings: [MOST_QUEUES], rows: CONFIGURATION_ROWS },

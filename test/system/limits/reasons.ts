@@ -66,6 +66,7 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
   'It limits a file that operators write, which is checked before use and is not in the store.': [
     ...['enterprise.backupUrls', 'listeners.more', 'web.proxies', 'addresses', 'swaps'],
     ...['access.certificateUsers', 'access.certificateUsers.*.subjects', 'access.jmsxUserIdTrusted'],
+    'amqp.xaRecoveryUsers',
     ...['ldap.servers', 'ldap.domains', 'ldap.queues', 'ldap.queues.*.read', 'ldap.queues.*.manage'],
     ...['ldap.roles.look', 'ldap.roles.member', 'ldap.roles.run', 'ldap.roles.decide'],
     ...[
@@ -124,10 +125,10 @@ export const NOT_OF_THE_PAIR: Readonly<Record<string, readonly string[]>> = {
     ...['annotationsBytes', 'explicitIdsPerAddress', 'familiesPerUser', 'groupNameBytes', 'groupsPerUser'],
     ...['jmsClientIdLength', 'messageHeadBytes', 'messageIdLength', 'patternsPerOperator', 'queueNameLength'],
     ...['ruleFilterBytes', 'rulePatternBytes', 'selectorBytes', 'subscriptionNameLength', 'userNameBytes'],
-    'userPropertiesPerMessage',
+    ...['userPropertiesPerMessage', 'xidBytes'],
   ],
   'At the limit, the oldest makes way or the work slows down, which is the normal state of a busy pair.': [
-    ...['duplicateIds', 'duplicateIdsLength', 'mqtt.pendingSizeMax', 'journal.retain'],
+    ...['duplicateIds', 'duplicateIdsLength', 'xaHistoryBytes', 'mqtt.pendingSizeMax', 'journal.retain'],
     ...['log.fileSizeMax', 'log.filesMax', 'synchronisation.asideSizeMax'],
   ],
   'It is a rate, a level or the size of a file.': [

@@ -11,6 +11,7 @@ import { addListeners, fillAmqp } from './amqp-contents.ts';
 import { fillBackoff } from './backoff-contents.ts';
 import { fill, FORWARD, QUEUE, QUEUE_FORWARD, SETTINGS } from './contents.ts';
 import { fillGrants, fillStomp } from './stomp-contents.ts';
+import { fillXa } from './xa-contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
 const main = commit.startsWith('format-')
@@ -28,12 +29,14 @@ try {
   for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
   const amqp = journal >= 4 ? await addListeners(pair, 'amqp') : null;
   const stomp = journal >= 6 ? await addListeners(pair, 'stomp') : null;
+  const openwire = journal >= 7 ? await addListeners(pair, 'openwire') : null;
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);
   if (amqp !== null) await fillAmqp(amqp[active]);
   if (journal >= 5) await fillBackoff(pair, active);
   if (stomp !== null) await fillStomp(stomp[active]);
   if (journal >= 6) await fillGrants(pair, active);
+  if (openwire !== null) await fillXa(pair, active, openwire[active]);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   await pair.waitForState(passive, 'STANDALONE');
