@@ -59,6 +59,7 @@ const SHORT: readonly PlantName[] = [
     'startsOnlyOnce',
     'givesUpTooSoon',
     'skipsFailedEntry',
+    'locksForgotten',
   ],
 ];
 

@@ -10,25 +10,29 @@ import { consumerMix } from './consumer-mix.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
 import { groupPrograms } from './group-programs.ts';
 import { JmsLog, type JmsLogEvents } from './jms-log.ts';
-import { openWirePrograms } from './openwire-programs.ts';
+import { openWirePrograms, xaPrograms } from './openwire-programs.ts';
 import { jmsPrograms, type JmsProgram, type ProgramDeps } from './programs.ts';
 
-/** `hasPrograms`: false if the run has only the failing programs of orders/. `mixRandom`: null without consumer-mix.ts. */
+/**
+ * `hasPrograms`: false if the run has only the failing programs of orders/. `mixRandom`: null without consumer-mix.ts.
+ * `xaRandom`: null without XA.
+ */
 export type JmsPlan = Readonly<{
   random: SimRandom;
   amqp: AmqpOptions;
   hasPrograms: boolean;
   mixRandom: SimRandom | null;
+  xaRandom: SimRandom | null;
 }>;
 
 /** With little credit, the servers keep few IDs for duplicate detection. */
 export const drawJmsPlan = (
   random: SimRandom,
   hasPrograms: boolean,
-  mixRandom: SimRandom | null,
+  extras: Pick<JmsPlan, 'mixRandom' | 'xaRandom'>,
 ): JmsPlan => ({
   random,
-  mixRandom,
+  ...extras,
   hasPrograms,
   amqp: {
     ...defaultAmqp,
@@ -44,6 +48,7 @@ export type JmsClientsDeps = Readonly<{
   random: SimRandom;
   hasPrograms: boolean;
   mixRandom: SimRandom | null;
+  xaRandom: SimRandom | null;
   /** The server with release 0.3.0; null if there is none. */
   older: ServerName | null;
   client: (clientId: string, random?: SimRandom) => SimClientDeps;
@@ -70,11 +75,13 @@ export class JmsClients {
       mayBeServed: () => this.#isUpgraded,
       isFinishing: () => this.#phase !== 'sending',
     });
+    const { xaRandom } = deps;
     this.#programs = [
       ...(deps.hasPrograms
         ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf), ...openWirePrograms(depsOf)]
         : []),
       ...(deps.mixRandom === null ? [] : [consumerMix(depsOf('openwire-mix', deps.mixRandom), deps.pair)]),
+      ...(xaRandom === null ? [] : xaPrograms((clientId) => depsOf(clientId, xaRandom))),
     ];
   }
 

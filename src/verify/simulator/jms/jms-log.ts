@@ -61,6 +61,8 @@ export class JmsLog {
   isSubscribed = false;
   /** The number of messages when the last worker for groups had attached; Infinity while one is attaching, and groups may move. */
   workersSince = Infinity;
+  /** Number of XA branches that were prepared. */
+  prepared = 0;
   readonly #copies = new Map<string, JmsCopy>();
   readonly #moved = new Map<JmsMessage, JmsMessage>();
 
@@ -137,6 +139,7 @@ export class JmsLog {
       commits: ended('committed'),
       'commits without an answer': ended('inDoubt'),
       rollbacks: ended('rolledBack'),
+      'prepared XA branches': this.prepared,
     };
   }
 }

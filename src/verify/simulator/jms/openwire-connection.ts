@@ -16,7 +16,9 @@ import { HEARTBEAT_MS, reconnectMs, RESPONSE_TIMEOUT_MS, type JmsDeps } from './
 
 export type Request = Exclude<CommandDraft, { kind: 'WireFormatInfo' }>;
 /** `refusal`: the class and text of the exception; null for none. */
-type OnAnswer = (refusal: string | null) => void;
+type OnAnswer = (refusal: string | null, answer?: Command) => void;
+/** `repeated`: sent again after the replay. `replayed`: sent again with its transaction. `inDoubt`: not sent again. */
+type AfterCut = 'repeated' | 'replayed' | 'inDoubt';
 
 /** The answer to a request that is not repeated. */
 export const IN_DOUBT = 'in doubt';
@@ -29,11 +31,13 @@ export class OpenWireConnection {
   onInterrupted: () => void = () => undefined;
   /** Called when the server has taken the replayed state, with the time since a server last had it. */
   onOpen: (awayMs: number) => void = () => undefined;
+  /** Returns true if the next replay seems to be over before its transactions, as after a pause of the program. */
+  pausesReplay: () => boolean = () => false;
   isOpen = false;
   readonly #deps: JmsDeps;
   readonly #requests = new Map<
     number,
-    Readonly<{ create: () => Request; onAnswer: OnAnswer; isRepeated: boolean }>
+    Readonly<{ create: () => Request; onAnswer: OnAnswer; afterCut: AfterCut }>
   >();
   #server: ServerName = 'primary';
   #socket: ClientSocket | null = null;
@@ -89,7 +93,8 @@ export class OpenWireConnection {
     this.#timer = this.#deps.clock.after(reconnectMs(this.#deps.random), () => this.start());
     if (!hadSentState) return;
     this.onInterrupted();
-    for (const [id, { isRepeated }] of [...this.#requests]) if (!isRepeated) this.#answer(id, IN_DOUBT);
+    for (const [id, { afterCut }] of [...this.#requests])
+      if (afterCut === 'inDoubt') this.#answer(id, IN_DOUBT);
   }
 
   /** It is lost if there is no socket. */
@@ -97,33 +102,46 @@ export class OpenWireConnection {
     if (this.#hasSentState) this.#socket?.send(encodeCommand(command));
   }
 
+  /** Returns the command with the next number. */
+  numbered(command: Request): Request {
+    return { ...command, commandId: (this.#commands += 1) };
+  }
+
+  /** Sends a command of a transaction, which is replayed until the caller removes it. */
+  track(command: Request): void {
+    this.replayed.transaction.push(command);
+    this.write(command);
+  }
+
   /** `create`: called each time that the request is sent. */
-  request(create: () => Request, onAnswer: OnAnswer, isRepeated = true): void {
+  request(create: () => Request, onAnswer: OnAnswer, afterCut: AfterCut = 'repeated'): void {
     const commandId = (this.#commands += 1);
-    this.#requests.set(commandId, { create, onAnswer, isRepeated });
-    if (this.#hasSentState) this.write({ ...create(), commandId, responseRequired: true });
+    this.#requests.set(commandId, { create, onAnswer, afterCut });
+    if (afterCut === 'replayed') this.track({ ...create(), commandId, responseRequired: true });
+    else if (this.#hasSentState) this.write({ ...create(), commandId, responseRequired: true });
   }
 
   #receive(command: Command): void {
     const { clientId, log } = this.#deps;
     if (command.kind === 'WireFormatInfo') this.#replay();
     else if (command.kind === 'MessageDispatch') this.onDispatch(command);
-    else if (command.kind === 'Response') this.#answer(command.correlationId, null);
     else if (command.kind === 'ExceptionResponse')
       this.#answer(command.correlationId, `${command.exception?.className}: ${command.exception?.message}`);
+    else if ('correlationId' in command && typeof command.correlationId === 'number')
+      this.#answer(command.correlationId, null, command);
     else if (command.kind === 'ConnectionError')
       log.events.reportViolation(`${clientId} gets an error: ${command.exception?.message}`);
   }
 
-  #answer(id: number, refusal: string | null): void {
+  #answer(id: number, refusal: string | null, answer?: Command): void {
     const request = this.#requests.get(id);
     this.#requests.delete(id);
-    request?.onAnswer(refusal);
+    request?.onAnswer(refusal, answer);
   }
 
   #replay(): void {
     const { clientId, clock, log, mayBeServed } = this.#deps;
-    const waiting = [...this.#requests];
+    const waiting = [...this.#requests].filter(([, { afterCut }]) => afterCut !== 'replayed');
     if (!mayBeServed()) log.events.reportViolation(`${clientId} is served beside a release without AMQP`);
     this.#hasSentState = true;
     this.write({
@@ -134,6 +152,7 @@ export class OpenWireConnection {
       isReconnect: this.#isReconnect,
     });
     this.#isReconnect = true;
+    if (this.pausesReplay()) this.write({ kind: 'KeepAliveInfo' });
     for (const command of [...this.replayed.state, ...this.replayed.transaction]) this.write(command);
     const opened: OnAnswer = (refusal) => {
       this.isOpen = refusal === null;
@@ -141,7 +160,7 @@ export class OpenWireConnection {
       this.onOpen(clock.now() - this.#openUntil);
       this.#openUntil = clock.now();
     };
-    this.request(() => ({ kind: 'FlushCommand' }), opened, false);
+    this.request(() => ({ kind: 'FlushCommand' }), opened, 'inDoubt');
     for (const [commandId, { create }] of waiting)
       this.write({ ...create(), commandId, responseRequired: true });
   }

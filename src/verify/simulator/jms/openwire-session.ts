@@ -9,20 +9,29 @@ import {
   TRANSACTION,
   type CommandOf,
   type MessageId,
+  type XaTransactionId,
 } from '../../../core/openwire/index.ts';
 import { splitAddress } from '../../../core/translation/index.ts';
 import type { JmsDeps } from './failover-connection.ts';
 import type { JmsCopy, JmsMessage, JmsTransaction } from './jms-log.ts';
 import { IN_DOUBT, OpenWireConnection, type Request } from './openwire-connection.ts';
+import { XaManager } from './xa-manager.ts';
 
 const [WORK_MS_MAX, REDELIVERIES_MAX, ROLLBACK_PART] = [40, 6, 0.15] as const;
 
+const ROLLED_BACK = /TransactionRolledBack|xaErrorCode:10\d$/;
+
 /** `isMissed`: it is from an earlier socket, and the server has not delivered it again. */
 type Delivery = { readonly id: MessageId; readonly copy: JmsCopy; count: number; isMissed: boolean };
-type Open = Readonly<{ id: Readonly<{ kind: 'LocalTransactionId'; value: number }>; logged: JmsTransaction }>;
+type Open = Readonly<{
+  id: Readonly<{ kind: 'LocalTransactionId'; value: number }> | XaTransactionId;
+  logged: JmsTransaction;
+}>;
 
 export class OpenWireSession {
   readonly connection: OpenWireConnection;
+  /** Null if its transactions are local. */
+  readonly xa: XaManager | null;
   /** Sends without an answer. */
   unanswered = 0;
   readonly #deps: JmsDeps;
@@ -34,9 +43,10 @@ export class OpenWireSession {
   #open: Open | null = null;
   #waiting: ((delivery: Delivery) => void) | null = null;
 
-  constructor(deps: JmsDeps) {
+  constructor(deps: JmsDeps, transactions: 'local' | 'xa' = 'local') {
     this.#deps = deps;
     this.connection = new OpenWireConnection(deps);
+    this.xa = transactions === 'xa' ? new XaManager(deps, this.connection) : null;
     this.#ids = { connection: this.connection.id, session: 1, value: 1 };
     this.connection.onDispatch = (dispatch) => this.#onDispatch(dispatch);
     this.connection.onInterrupted = () => {
@@ -47,6 +57,10 @@ export class OpenWireSession {
 
   get hasPrefetched(): boolean {
     return this.#prefetched.length > 0;
+  }
+
+  get isInTransaction(): boolean {
+    return this.#open !== null;
   }
 
   /** Call this before the connection starts. */
@@ -103,31 +117,65 @@ export class OpenWireSession {
     this.#track(this.#encode(copy, id));
   }
 
-  /** Commits or rolls back. */
-  end(done: (isCommitted: boolean) => void): void {
-    const { clientId, log, random } = this.#deps;
+  /** Commits or rolls back. `joined`: returns a message for another connection to send in the same XA branch. */
+  end(done: (isCommitted: boolean) => void, joined?: () => JmsMessage): void {
+    const { random } = this.#deps;
     const { id: transactionId, logged } = this.#begin();
+    if (transactionId.kind === 'XaTransactionId') return this.#endBranch(transactionId, logged, done, joined);
     const isWhole = !this.#received.some(({ isMissed }) => isMissed);
     const step = isWhole && !random.chance(ROLLBACK_PART) ? TRANSACTION.commit : TRANSACTION.rollback;
     if (isWhole) this.#acknowledge(ACK.standard, this.#received, { transactionId });
-    if (step === TRANSACTION.commit) {
-      logged.outcome = 'inDoubt';
-      for (const { copy } of this.#received) copy.message.isAcknowledged = true;
-    }
+    if (step === TRANSACTION.commit) this.#mayCommit(logged);
     const ended = (refusal: string | null): void => {
-      const isCommitted = step === TRANSACTION.commit && refusal === null;
-      if (refusal !== IN_DOUBT) logged.outcome = isCommitted ? 'committed' : 'rolledBack';
-      if (refusal !== null && refusal !== IN_DOUBT && !refusal.includes('TransactionRolledBack'))
-        log.events.reportViolation(`${clientId} can't commit: ${refusal}`);
-      if (isCommitted) for (const { message } of logged.copies) log.wasAccepted(message);
-      else this.#redeliver();
-      [this.#open, this.#received, this.connection.replayed.transaction] = [null, [], []];
-      done(isCommitted);
+      this.connection.replayed.transaction = [];
+      this.#ended(logged, step === TRANSACTION.commit && refusal === null, refusal, done);
     };
     // The socket can fail between the acknowledgement and the commit.
     this.#work(() =>
-      this.connection.request(() => ({ kind: 'TransactionInfo', transactionId, step }), ended, false),
+      this.connection.request(() => ({ kind: 'TransactionInfo', transactionId, step }), ended, 'inDoubt'),
     );
+  }
+
+  /** Like the resource adapter, it leaves it to the server to notice that a failover has taken its messages. */
+  #endBranch(
+    transactionId: XaTransactionId,
+    logged: JmsTransaction,
+    done: (isCommitted: boolean) => void,
+    joined?: () => JmsMessage,
+  ): void {
+    const send = ({ id }: OpenWireConnection): Request | null => {
+      const copy = joined && this.#deps.log.addCopy(joined());
+      if (copy) logged.copies.push(copy);
+      return copy ? this.#encode(copy, transactionId, id) : null;
+    };
+    this.#acknowledge(ACK.standard, this.#received, { transactionId });
+    this.#mayCommit(logged);
+    this.#work(() =>
+      this.xa?.finish(transactionId, send, (isCommitted, refusal) =>
+        this.#ended(logged, isCommitted, refusal, done),
+      ),
+    );
+  }
+
+  #mayCommit(logged: JmsTransaction): void {
+    logged.outcome = 'inDoubt';
+    for (const { copy } of this.#received) copy.message.isAcknowledged = true;
+  }
+
+  #ended(
+    logged: JmsTransaction,
+    isCommitted: boolean,
+    refusal: string | null,
+    done: (isCommitted: boolean) => void,
+  ): void {
+    const { clientId, log } = this.#deps;
+    if (refusal !== IN_DOUBT) logged.outcome = isCommitted ? 'committed' : 'rolledBack';
+    if (refusal !== null && refusal !== IN_DOUBT && !ROLLED_BACK.test(refusal))
+      log.events.reportViolation(`${clientId} can't commit: ${refusal}`);
+    if (isCommitted) for (const { message } of logged.copies) log.wasAccepted(message);
+    else this.#redeliver();
+    [this.#open, this.#received] = [null, []];
+    done(isCommitted);
   }
 
   #work(then: () => void): void {
@@ -150,9 +198,10 @@ export class OpenWireSession {
   #begin(): Open {
     if (this.#open !== null) return this.#open;
     const { clientId, log } = this.#deps;
-    const id = { kind: 'LocalTransactionId', value: log.transactions.length + 1 } as const;
+    const value = log.transactions.length + 1;
+    const id = this.xa?.nextId() ?? ({ kind: 'LocalTransactionId', value } as const);
     const logged: JmsTransaction = {
-      name: `transaction ${id.value} of ${clientId}`,
+      name: `transaction ${value} of ${clientId}`,
       copies: [],
       outcome: 'rolledBack',
     };
@@ -162,15 +211,20 @@ export class OpenWireSession {
   }
 
   #track(command: Request): void {
-    this.connection.replayed.transaction.push(command);
-    this.connection.write(command);
+    this.connection.track(this.#numbered(command));
+  }
+
+  /** The server needs the numbers only for XA, where it trusts nothing else. */
+  #numbered(command: Request): Request {
+    return this.xa === null ? command : this.connection.numbered(command);
   }
 
   #encode(
     { message: { id, number, to, replyTo, kind }, text }: JmsCopy,
     transactionId: Open['id'] | null,
+    connection = this.connection.id,
   ): Request {
-    const producerId = { kind: 'ProducerId', ...this.#ids } as const;
+    const producerId = { kind: 'ProducerId', ...this.#ids, connection } as const;
     return {
       kind: 'TextMessage',
       producerId,
@@ -180,7 +234,10 @@ export class OpenWireSession {
       messageId: { kind: 'MessageId', producerId, sequence: number },
       isPersistent: true,
       priority: 4,
-      properties: transactionId !== null && kind === 'plain' ? encodeEntries([['_AMQ_DUPL_ID', id]]) : null,
+      properties:
+        transactionId?.kind === 'LocalTransactionId' && kind === 'plain'
+          ? encodeEntries([['_AMQ_DUPL_ID', id]])
+          : null,
       content: Buffer.concat([Buffer.of(0, 0, 0, text.length), Buffer.from(text)]),
     };
   }
@@ -192,15 +249,17 @@ export class OpenWireSession {
   ): void {
     const [first = null, last = null] = [deliveries[0]?.id, deliveries.at(-1)?.id];
     if (last !== null)
-      this.connection.write({
-        kind: 'MessageAck',
-        consumerId: { kind: 'ConsumerId', ...this.#ids },
-        ackType,
-        first,
-        last,
-        count: deliveries.length,
-        ...more,
-      });
+      this.connection.write(
+        this.#numbered({
+          kind: 'MessageAck',
+          consumerId: { kind: 'ConsumerId', ...this.#ids },
+          ackType,
+          first,
+          last,
+          count: deliveries.length,
+          ...more,
+        }),
+      );
   }
 
   #onDispatch({ message, redeliveryCounter }: CommandOf<'MessageDispatch'>): void {

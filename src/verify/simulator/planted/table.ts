@@ -26,6 +26,7 @@ import * as scenarios from './scenarios.ts';
 import * as store from './store.ts';
 import * as time from './time.ts';
 import * as witness from './witness.ts';
+import { XA_BUGS } from './xa.ts';
 
 export type PlantedBug = Readonly<{
   /** Describes the bug and names the rule that it breaks. */
@@ -46,6 +47,8 @@ export type PlantedBug = Readonly<{
   hasJms?: boolean;
   /** True if these must include browsers, selectors and direct delivery. */
   hasConsumerMix?: boolean;
+  /** True if they must include XA. */
+  hasXa?: boolean;
   /** The failing programs that the bug needs; none if absent. */
   orders?: Partial<OrderChoices>;
   /** The forwards that the bug needs; none if absent. */
@@ -284,6 +287,7 @@ export const PLANTED = {
     forwards: 'database',
   },
   ...QUEUE_FORWARD_BUGS,
+  ...XA_BUGS,
   purgeForgetsFilters: {
     description: 'a purged queue no longer gets the messages of its topics (core/broker/declared-queues.ts)',
     plant: queues.purgeForgetsFilters,

@@ -254,7 +254,7 @@ export class RunClients {
     return sensor;
   }
 
-  #createJms({ random, hasPrograms, mixRandom }: JmsPlan): JmsClients {
+  #createJms({ random, hasPrograms, mixRandom, xaRandom }: JmsPlan): JmsClients {
     const { pair, plan, trace, options, onJmsDelivery, onViolation } = this.#deps;
     return new JmsClients({
       ...{
@@ -262,6 +262,7 @@ export class RunClients {
         random,
         hasPrograms,
         mixRandom,
+        xaRandom,
         older: knowsAmqpAndOperators(plan.older) ? null : (plan.older?.server ?? null),
       },
       client: (clientId, own = random) => this.#client(clientId, false, own),

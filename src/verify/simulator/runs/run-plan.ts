@@ -31,6 +31,8 @@ const JMS_PART = { usual: 0.2, mixed: 0.6 };
 
 /** Fraction of the runs with JMS programs that also have consumer-mix.ts. */
 const CONSUMER_MIX_PART = 0.5;
+/** The same for programs with XA. */
+const XA_PART = 0.6;
 
 /** Fraction of runs in which one server has an earlier release. */
 const MIXED_PART = 0.1;
@@ -61,6 +63,8 @@ export type RunChoices = Readonly<{
   hasJms: boolean | null;
   /** True to add browsers, selectors and direct delivery to the JMS programs; null to let the seed decide. Not beside an earlier release. */
   hasConsumerMix: boolean | null;
+  /** True to add XA to the JMS programs; null to let the seed decide. */
+  hasXa: boolean | null;
   /** The failing programs; null to add them if the run has JMS programs, or if one of `faults` needs them. */
   orders: Partial<OrderChoices> | 'none' | null;
   /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
@@ -80,6 +84,7 @@ export const BY_SEED: RunChoices = {
   hasOperator: null,
   hasJms: null,
   hasConsumerMix: null,
+  hasXa: null,
   orders: null,
   forwards: null,
   older: null,
@@ -159,11 +164,11 @@ function drawPrograms(
   const orders = choices.orders ?? (hasJms || choices.faults?.some(needsOrders) === true ? {} : 'none');
   if (!knowsQueuesAndWitness(older) || (!hasJms && orders === 'none')) return { jms: null, orders: null };
   return {
-    jms: drawJmsPlan(
-      random,
-      hasJms,
-      older === null && hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
-    ),
+    jms: drawJmsPlan(random, hasJms, {
+      mixRandom:
+        older === null && hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
+      xaRandom: hasJms ? drawPart(seed + 0x7a, XA_PART, choices.hasXa) : null,
+    }),
     orders:
       orders === 'none'
         ? null

@@ -77,6 +77,7 @@ export const NO_EXTRAS = {
   hasOperator: false,
   hasJms: false,
   hasConsumerMix: false,
+  hasXa: false,
   forwards: 'none',
   lasting: 'none',
   hasRot: false,
