@@ -46,11 +46,6 @@ function hasRolledBackWithSmallPrefetch(steps: readonly Step[]): boolean {
 export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'refused',
-    what: 'XA',
-    why: 'The pair keeps no prepared transactions. Commit the database first and then the session, and recognise a repeat by its `JMSMessageID`',
-  },
-  {
-    kind: 'refused',
     what: 'a consumer of several destinations (`a,b`), wildcards in the name of a queue',
     why: 'A consumer reads one queue. Use a virtual topic, or a [queue with `from`](../QUEUES.md#collect-messages-from-topics). A producer can send to a list',
   },
