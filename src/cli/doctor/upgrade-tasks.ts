@@ -111,6 +111,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     },
     {
       when: 'before',
+      condition: 'a script runs `lockstep store upgrade`',
+      todo: 'Take it out until you no longer need to go back. It now sets [the format of 0.8.0](../reference/versions.md#the-format-of-080), **which 0.7.0 refuses,** and needs 0.8.0 on both servers.',
+      concerns: null,
+    },
+    {
+      when: 'before',
       condition: 'an AMQP or STOMP program rejects more than 64 MiB of messages in one transaction',
       todo: 'Make it commit more often. Such a commit is now refused.',
       concerns: speaks('amqp', 'stomp'),

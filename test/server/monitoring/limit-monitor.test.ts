@@ -11,6 +11,7 @@ import { CheckGuard } from '../../../src/runtime/monitor/index.ts';
 import { isManaged } from '../../../src/server/api/declared-queues.ts';
 import { LimitMonitor } from '../../../src/server/monitoring/limit-monitor.ts';
 import { LIMIT_USES, type LimitSources } from '../../../src/server/monitoring/limit-uses.ts';
+import { XaClient, xidOf } from '../../support/clients/xa-client.ts';
 import { AmqpPair, modified, selectorFilter } from '../../support/memory/amqp-pair.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
 
@@ -61,6 +62,13 @@ const rule = (who: string, filter: string): AccessOp => ({
   type: 'addRule',
   rule: { effect: 'allow', who, action: 'both', filter, clientId: null },
 });
+
+async function preparing({ pair }: Rig): Promise<void> {
+  void pair.server.replication.formats.raise('xa');
+  await pair.run(1_000);
+  const client = await XaClient.simulated(pair, { clientId: 'shop' });
+  await client.prepare(xidOf('first'), { sends: [['orders.1', 'a']] });
+}
 
 /** Each use is judged against a limit of `lowered`, in place of `max`. */
 const ROWS: readonly (readonly [
@@ -126,6 +134,8 @@ const ROWS: readonly (readonly [
     },
     /of 5 B, among them \d+ B in ".*orders.2"/,
   ],
+  ['xaBranches', LIMITS.xaBranches, 1, preparing, /1 of 1, among them 1 .*"shop"/],
+  ['xaBranchesBytes', LIMITS.xaBranchesBytes, 5, preparing, /of 5 B, among them .*B .*"shop"/],
   [
     'mqtt.localQueuesSizeMax',
     ROOMY,

@@ -18,7 +18,7 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['ldap.roles.*', 'ldap.queues.*.read', 'ldap.queues.*.manage'],
     ...['services.*.topic', 'services.*.needs', 'registry.name', 'mail.user', 'mail.from'],
     ...['triggers.*.email.*', 'triggers.*.webhook.text', 'triggers.*.message.*'],
-    ...['queues.*.from', 'virtualTopics.*.prefixes'],
+    ...['amqp.xaRecoveryUsers', 'queues.*.from', 'virtualTopics.*.prefixes'],
     ...[
       'forwards.*.from',
       'forwards.*.topic',

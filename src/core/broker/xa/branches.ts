@@ -71,10 +71,15 @@ export class Branches {
     return first;
   }
 
+  /** Returns the branch that this operation would end now; null if there is none. */
+  resolvedBy({ xid, sends }: Extract<Op, { type: 'xaResolve' }>): PreparedBranch | null {
+    const branch = this.get(xid);
+    return branch?.stage === 'prepared' && branch.sends.length <= sends ? branch : null;
+  }
+
   /** Returns the branch whose work this operation would commit now; null if there is none. */
   committedBy(op: Op): PreparedBranch | null {
-    const branch = op.type === 'xaResolve' && op.decision === 'commit' ? this.get(op.xid) : null;
-    return branch?.stage === 'prepared' ? branch : null;
+    return op.type === 'xaResolve' && op.decision === 'commit' ? this.resolvedBy(op) : null;
   }
 
   /** Replaces what is known about its XID. */

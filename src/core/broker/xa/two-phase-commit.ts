@@ -42,10 +42,10 @@ export class TwoPhaseCommit {
         return { type: 'applied' };
       case 'xaPrepare':
         return isUnresolved(known) ? MESSAGE_GONE : this.#prepare(op, opId);
-      case 'xaResolve':
-        return known?.stage === 'prepared' && known.sends.length <= op.sends
-          ? this.#resolve(known, op, opId)
-          : { type: 'absent' };
+      case 'xaResolve': {
+        const branch = branches.resolvedBy(op);
+        return branch === null ? { type: 'absent' } : this.#resolve(branch, op, opId);
+      }
       case 'xaForget':
         if (known?.stage === 'joined') branches.delete(xid);
         else if (known?.stage !== 'heuristic') return { type: 'absent' };
