@@ -1,5 +1,5 @@
 /**
- * When a pair begins to use formats 4 and 6, and what the previous release does before and after that. Source:
+ * When a pair begins to use formats 4 and 7, and what the previous release does before and after that. Source:
  * docs/reference/versions.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag integration
@@ -93,7 +93,7 @@ test(
   },
 );
 
-test('a pair with 0.5.0 keeps its format, also after the upgrade, until an operator confirms format 6', async ({
+test('a pair with 0.5.0 keeps its format, also after the upgrade, until an operator confirms a newer one', async ({
   skip,
 }) => {
   const withFormat5 = (await releasedProgram(RELEASE_0_5)) ?? skip();
@@ -120,7 +120,7 @@ test('a pair with 0.5.0 keeps its format, also after the upgrade, until an opera
   expect((await upgrade()).code).not.toBe(0);
   expect((await formatsOf(pair, 'secondary')).store).toBe(5);
   expect(await upgrade('--yes')).toMatchObject({ code: 0 });
-  expect((await formatsOf(pair, 'secondary')).store).toBe(6);
+  expect((await formatsOf(pair, 'secondary')).store).toBe(7);
   expect(await readFrom(mqtt, QUEUE.address, 1)).toEqual(['before']);
   await mqtt.endAsync();
   await (await restartAs(older)).line(/LS_STORE_NEWER/);

@@ -48,9 +48,14 @@ export function BranchesCard(): JSX.Element | null {
       name: 'commands',
       kind: 'act',
       cell: (branch) =>
-        whyForbidden('decide') === null &&
-        (branch.state === 'prepared' ? (['commit', 'rollback'] as const) : (['forget'] as const)).map(
-          (type) => <DecisionButton key={type} type={type} branch={branch} closed={refresh} />,
+        whyForbidden('decide') === null && (
+          <div class="bar">
+            {(branch.state === 'prepared' ? (['commit', 'rollback'] as const) : (['forget'] as const)).map(
+              (type) => (
+                <DecisionButton key={type} type={type} branch={branch} closed={refresh} />
+              ),
+            )}
+          </div>
         ),
     },
   ];
@@ -74,7 +79,7 @@ function DecisionButton({
   const { xid, clientId, user, preparedAt } = branch;
   return (
     <CommandButton
-      label={LABELS[type]}
+      label={`${LABELS[type]} …`}
       title={`${LABELS[type]} this XA branch?`}
       act={`${LABELS[type]} the branch`}
       isDestructive={type === 'rollback'}
