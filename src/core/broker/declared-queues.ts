@@ -283,14 +283,19 @@ export class DeclaredQueues {
   }
 
   /** Each takes one op ID, from `opId` on. */
-  addDeadLetters(deadLetters: readonly FailedMessage[], letter: DeadLetter, opId: OpId): void {
+  addDeadLetters(
+    deadLetters: readonly FailedMessage[],
+    letter: DeadLetter,
+    opId: OpId,
+    origin?: QueueOrigin,
+  ): void {
     if (deadLetters.length === 0) return;
     const exhausted = deadLetters.filter(({ isExhausted }) => isExhausted).length;
     const source = exhausted === 0 ? null : this.get(letter.queue);
     if (source !== null) this.bursts.count(source.queue, exhausted, letter.at);
     const deadLetterQueue = deadLetterQueueOf(letter.queue);
     if (this.get(deadLetterQueue) === null)
-      this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
+      this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId, origin);
     for (const [n, { message, annotations }] of deadLetters.entries())
       this.#add(
         deadLetterQueue,

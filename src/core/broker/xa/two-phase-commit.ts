@@ -103,7 +103,14 @@ export class TwoPhaseCommit {
           decision === 'commit'
             ? 'its queue was deleted while its XA transaction was prepared'
             : 'its XA transaction was rolled back after force-active, but may have been committed before';
-        this.#queues.addDeadLetters([{ message, annotations: null }], { queue, why, at }, message.opId);
+        // Without its queue, only an automatic queue of dead letters is listed.
+        const origin = this.#queues.get(queue) === null ? 'automatic' : 'profile';
+        this.#queues.addDeadLetters(
+          [{ message, annotations: null }],
+          { queue, why, at },
+          message.opId,
+          origin,
+        );
       }
     }
     return duplicates;
