@@ -535,7 +535,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   #whyPrepared(name: string): DestinationRefusal | null {
     const found = this.#queueOf(name);
     const branch = found && this.#context.broker.branches.using(found);
-    return branch && refusals.prepared(branch.xid);
+    return branch && refusals.prepared();
   }
 
   #policyOf(queue: DeclaredQueue | null): QueuePolicy {

@@ -58,10 +58,10 @@ export const destinationRefusals = {
   managed: () =>
     refusal('notOwner', 'an operator manages this queue. Delete it with `lockstep queue delete`'),
   hasConsumers: () => refusal('inUse', 'the queue has consumers. Close them first'),
-  prepared: (xid: string) =>
+  prepared: () =>
     refusal(
       'inUse',
-      `the prepared XA branch ${xid} needs the queue. Let its transaction manager finish it first`,
+      'a prepared XA branch needs the queue. Let its transaction manager finish it first; `lockstep transaction list` shows it',
     ),
   inUse: () => refusal('inUse', 'another consumer is using the subscription. Close it first'),
   otherSelection: () =>

@@ -101,7 +101,9 @@ export class XaClient {
     return this.messages;
   }
 
+  /** Like ActiveMQ's client, it forgets the earlier commands of the branch. */
   begin(xid: string): void {
+    this.tracked = this.tracked.filter(({ transactionId }) => xidText(transactionId) !== xid);
     this.#send(this.#step(xid, 'begin'), false, true);
   }
 

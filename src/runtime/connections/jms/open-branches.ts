@@ -5,7 +5,7 @@
  *     open ──► proposed ──► prepared       (kept for as long as a consumer may have its messages)
  *       └─────────┴──► failed
  */
-import { assert } from '../../../base/index.ts';
+import { assert, LIMITS } from '../../../base/index.ts';
 import type { JmsContext } from './context.ts';
 import type { Refusal } from './errors.ts';
 import type { JmsClient } from './jms-client.ts';
@@ -15,10 +15,13 @@ import { FAILURES } from './xa-errors.ts';
 /** A client repeats each branch that it has joined at every failover, so there can be many. */
 const FAILED_MAX = 100_000;
 
+/** An XID's text is its format, and its two parts in hex, with colons between them. */
+const isTooLong = (xid: string): boolean => xid.length - xid.indexOf(':') - 2 > 2 * LIMITS.xidBytes;
+
 /** A connection that works in branches. */
 export interface BranchMember {
   readonly client: JmsClient;
-  /** True once it has shared a branch with another connection. */
+  /** True once one of its branches has had a second BEGIN, for a join or a resume. */
   hasJoined: boolean;
   /** The branch has ended, or has failed. */
   release(branch: OpenBranch): void;
@@ -29,15 +32,18 @@ export interface BranchMember {
 export class OpenBranch {
   readonly xid: string;
   readonly transaction: ClientTransaction;
+  /** Who has begun it. Others may join it, but not end it. */
+  readonly user: string | null;
   /** Each with the number of its sessions that have begun to work in the branch, and have not ended. */
   readonly members = new Map<BranchMember, number>();
-  /** Whether both servers know that several connections may work in it. */
+  /** Whether both servers know that it may have several parts, of which a replay has only one. */
   join: 'unknown' | 'proposed' | 'stored' = 'unknown';
   #stage: 'open' | 'proposed' | 'prepared' = 'open';
   readonly #waiting: (() => void)[] = [];
 
-  constructor(xid: string, transaction: ClientTransaction) {
+  constructor(xid: string, user: string | null, transaction: ClientTransaction) {
     this.xid = xid;
+    this.user = user;
     this.transaction = transaction;
   }
 
@@ -83,39 +89,49 @@ export class OpenBranches {
   }
 
   failureOf(xid: string): Refusal | null {
-    return this.#failed.get(xid) ?? null;
+    return isTooLong(xid) ? FAILURES.xid : (this.#failed.get(xid) ?? null);
   }
 
-  /** Begins the branch, or joins it. `create` returns the transaction for a new one. */
+  /** Begins the branch, or joins or resumes it. `create` returns the transaction for a new one. */
   associate(xid: string, member: BranchMember, create: () => ClientTransaction): OpenBranch {
-    const branch = this.#open.get(xid) ?? new OpenBranch(xid, create());
+    const known = this.#open.get(xid);
+    const branch = known ?? new OpenBranch(xid, member.client.owner.user, create());
     this.#open.set(xid, branch);
     branch.members.set(member, branch.associationsOf(member) + 1);
-    if (branch.members.size > 1) for (const one of branch.members.keys()) one.hasJoined = true;
+    if (known === undefined) return branch;
+    // A client replays only what follows its last BEGIN.
+    for (const one of branch.members.keys()) one.hasJoined = true;
+    if (!this.#storeJoin(branch)) branch.transaction.fail(FAILURES.format);
     return branch;
   }
 
   /**
-   * Calls `done` when a takeover would know of all connections in the branch. The next connection may join it after a takeover,
-   * so this also holds for the first, if that has joined others before.
+   * Calls `done` when a takeover would know that the branch has several parts. The next part may begin just before or after a
+   * takeover, so this also holds for the first, if its connection has had such branches before.
    */
   dissociate(branch: OpenBranch, member: BranchMember, done: () => void): void {
-    const { mayPropose, propose } = this.#context;
-    const { xid, transaction } = branch;
     branch.members.set(member, branch.associationsOf(member) - 1);
-    if (transaction.failure === null) transaction.startTimeout();
-    if (branch.join === 'unknown' && member.hasJoined && mayPropose('xaJoin')) {
-      branch.join = 'proposed';
-      propose({ type: 'xaJoin', xid }, () => {
-        branch.join = 'stored';
-        branch.resume();
-      });
-    } else if (branch.join === 'unknown' && branch.members.size > 1) transaction.fail(FAILURES.format);
+    if (branch.transaction.failure === null) branch.transaction.startTimeout();
+    if (member.hasJoined) this.#storeJoin(branch);
     if (!branch.defers(done)) done();
+  }
+
+  /** Returns false if the stores lack the format. */
+  #storeJoin(branch: OpenBranch): boolean {
+    const { mayPropose, propose } = this.#context;
+    if (branch.join !== 'unknown') return true;
+    if (!mayPropose('xaJoin')) return false;
+    branch.join = 'proposed';
+    propose({ type: 'xaJoin', xid: branch.xid }, () => {
+      branch.join = 'stored';
+      branch.resume();
+    });
+    return true;
   }
 
   /** Undoes the work of a branch that is not proposed, and refuses its commit. Call `deliverReady` afterwards. */
   fail(xid: string, why: Refusal): void {
+    if (isTooLong(xid)) return;
     const branch = this.#open.get(xid);
     if (branch !== undefined) this.remove(branch);
     this.#failed.set(xid, branch?.transaction.fail(why) ?? this.#failed.get(xid) ?? why);

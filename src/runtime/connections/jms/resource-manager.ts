@@ -39,15 +39,13 @@ export class ResourceManager {
     const branch = this.open.get(xid);
     if (branch?.defers(() => this.prepare(xid, member, request, done))) return;
     if (branch?.stage !== 'open') return done(this.#repeatedVote(xid, request));
-    if (!this.#mayEnd(member, branch)) return done(XA_REFUSALS.denied);
+    if (!this.#mayEnd(member, branch.user)) return done(XA_REFUSALS.denied);
     const { transaction } = branch;
     // Without work, its commit writes nothing.
     if (!transaction.hasWork)
       return this.#propose(branch, undefined, (refused) => done(refused ?? 'readOnly'));
     if (!this.#context.mayPropose('xaPrepare')) transaction.fail(FAILURES.format);
-    this.#propose(branch, { xid, request, user: member.client.owner.user }, (refused) =>
-      done(refused ?? 'ok'),
-    );
+    this.#propose(branch, { xid, request, user: branch.user }, (refused) => done(refused ?? 'ok'));
   }
 
   commit(xid: string, member: BranchMember, phases: 1 | 2, done: Done): void {
@@ -55,7 +53,7 @@ export class ResourceManager {
     if (branch?.defers(() => this.commit(xid, member, phases, done))) return;
     const failure = this.open.failureOf(xid);
     if (branch?.stage === 'open') {
-      if (!this.#mayEnd(member, branch)) return done(XA_REFUSALS.denied);
+      if (!this.#mayEnd(member, branch.user)) return done(XA_REFUSALS.denied);
       return phases === 1 ? this.#propose(branch, undefined, done) : done(XA_REFUSALS.notPrepared);
     }
     if (phases === 2 || isUnresolved(this.#context.broker.branches.get(xid)))
@@ -69,7 +67,7 @@ export class ResourceManager {
     if (branch?.defers(() => this.rollback(xid, member, done))) return;
     this.open.forgetFailure(xid);
     if (branch?.stage !== 'open') return this.#complete(xid, member, 'rollback', done);
-    if (!this.#mayEnd(member, branch)) return done(XA_REFUSALS.denied);
+    if (!this.#mayEnd(member, branch.user)) return done(XA_REFUSALS.denied);
     this.#end(branch);
     this.#dropStrayDeliveries(branch, member);
     branch.transaction.rollback();
@@ -78,7 +76,7 @@ export class ResourceManager {
 
   forget(xid: string, member: BranchMember, done: Done): void {
     const stored = this.#context.broker.branches.get(xid);
-    if (isUnresolved(stored) && !this.#mayRecover(member, stored.user)) return done(XA_REFUSALS.denied);
+    if (isUnresolved(stored) && !this.#mayEnd(member, stored.user)) return done(XA_REFUSALS.denied);
     if (stored?.stage === 'heuristic')
       return this.#context.propose({ type: 'xaForget', xid }, () => done(null));
     if (stored?.stage === 'prepared' || this.open.get(xid) !== null) return done(XA_REFUSALS.notHeuristic);
@@ -90,7 +88,7 @@ export class ResourceManager {
     this.#confirmed(() =>
       done(
         [...this.#context.broker.branches.unresolved()]
-          .filter(({ user }) => this.#mayRecover(member, user))
+          .filter(({ user }) => this.#mayEnd(member, user))
           .map(({ xid }) => xid),
       ),
     );
@@ -156,7 +154,7 @@ export class ResourceManager {
     const { broker, propose } = this.#context;
     const stored = broker.branches.get(xid);
     const again = (): void => this.#complete(xid, member, decision, done, true);
-    if (isUnresolved(stored) && !this.#mayRecover(member, stored.user)) return done(XA_REFUSALS.denied);
+    if (isUnresolved(stored) && !this.#mayEnd(member, stored.user)) return done(XA_REFUSALS.denied);
     if (stored?.stage === 'prepared')
       return this.resolve(stored, decision, member, (isFirst) => (isFirst ? done(null) : again()));
     if (stored?.stage === 'heuristic' && stored.decision === decision)
@@ -186,11 +184,7 @@ export class ResourceManager {
     this.#context.propose({ type: 'barrier' }, then);
   }
 
-  #mayEnd(member: BranchMember, { members }: OpenBranch): boolean {
-    return [...members.keys()].some(({ client }) => this.#mayRecover(member, client.owner.user));
-  }
-
-  #mayRecover({ client: { owner } }: BranchMember, user: string | null): boolean {
+  #mayEnd({ client: { owner } }: BranchMember, user: string | null): boolean {
     return (
       owner.user === user || (owner.user !== null && this.#context.amqp.xaRecoveryUsers.includes(owner.user))
     );

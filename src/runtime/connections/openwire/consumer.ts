@@ -128,7 +128,7 @@ export class Consumer extends JmsConsumer {
     this.client.schedule(this);
   }
 
-  /** Returns false if it names messages that this consumer does not have, or not in this order. */
+  /** Returns false if it names messages that this consumer does not have, or not in this order, or that another transaction has. */
   acknowledge(ack: Ack, transaction: ClientTransaction | null): boolean {
     this.client.schedule(this);
     this.#repeats.observe(ack);
@@ -140,9 +140,12 @@ export class Consumer extends JmsConsumer {
       return true;
     }
     const { named, isComplete } = this.#deliveries.namedBy(ack);
+    // A range can include the messages of a suspended branch, but its last message is certainly meant.
+    const owner = named.at(-1)?.transaction ?? transaction;
+    if (transaction !== null && owner !== transaction) return false;
     for (const delivery of named) {
-      const { unacked, isTransacted } = delivery;
-      if (unacked === null || (isTransacted && transaction !== null)) continue;
+      const { unacked } = delivery;
+      if (unacked === null || (delivery.transaction !== null && transaction !== null)) continue;
       // With `nonBlockingRedelivery`, that answer can't be told from an ordinary one.
       if (
         transaction !== null &&
@@ -309,10 +312,10 @@ export class Consumer extends JmsConsumer {
 
   #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction): void {
     const reopen = (): boolean => {
-      delivery.isTransacted = false;
+      delivery.transaction = null;
       return this.member !== null;
     };
-    delivery.isTransacted = true;
+    delivery.transaction = transaction;
     transaction.addUnsettled({
       link: this,
       addTo: (work) => work.acknowledge(unacked),

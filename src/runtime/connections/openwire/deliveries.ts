@@ -20,8 +20,8 @@ export type Delivery = {
   isSeen: boolean;
   /** An acknowledgement may have meant it. */
   isInDoubt: boolean;
-  /** An open transaction has acknowledged it. */
-  isTransacted: boolean;
+  /** The open transaction that has acknowledged it. */
+  transaction: object | null;
 };
 
 type Ack = CommandOf<'MessageAck'>;
@@ -55,7 +55,7 @@ export class Deliveries {
       order: (this.#count += 1),
       isSeen: false,
       isInDoubt: false,
-      isTransacted: false,
+      transaction: null,
       id,
       priority,
       isRedelivery,
@@ -103,7 +103,7 @@ export class Deliveries {
    * may have seen, or 0. `lastSeen`: the `brokerSequenceId` of its last message or, unless `isAlone`, the highest of several consumers.
    */
   seenThrough(lastSeen: number, isAlone: boolean): Readonly<{ seen: Delivery[]; doubtEnd: number }> {
-    const open = [...this.all.values()].filter(({ isTransacted }) => !isTransacted);
+    const open = [...this.all.values()].filter(({ transaction }) => transaction === null);
     const [last, furthest] = [this.all.get(lastSeen), this.#furthest];
     // The client may mean the delivery of an earlier connection.
     const isOwn = (one: Delivery | null | undefined): one is Delivery =>

@@ -59,7 +59,8 @@ export class Repeats {
     const sequence = last?.brokerSequence ?? 0;
     const mayBeTransacted =
       this.#session === 'unknown'
-        ? cause?.className === OTHER_CLIENTS || isFromAdapter(cause)
+        ? cause?.className === OTHER_CLIENTS ||
+          (isFromAdapter(cause) && (client.hasUsedTransactions || replay.hasTransactions))
         : this.#session === 'transacted';
     if (!mayBeTransacted || (this.#rejected.get(sequence) ?? Infinity) < this.#commits) {
       this.#rejected.delete(sequence);

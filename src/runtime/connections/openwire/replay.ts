@@ -1,5 +1,5 @@
 /** What a client sends again on a new connection. Nothing marks the end of that replay, so it is judged by its commands. */
-import type { Clock } from '../../../base/index.ts';
+import type { Cancel, Clock } from '../../../base/index.ts';
 import { idText, TRANSACTION, xidText, type Command, type CommandOf } from '../../../core/openwire/index.ts';
 
 /** A client sends none of these, and no commit, while it replays its state. */
@@ -14,8 +14,8 @@ const [REMEMBERED_MAX, SENDS_MS] = [5_000, 60_000] as const;
 /** Consumers wait for the end of the replayed transactions, and then until the client has handled that. */
 const [POLL_MS, HOLD_MS_MAX, AFTER_END_MS] = [5, 500, 100] as const;
 
-/** A client that has been silent for this long has probably replayed everything. */
-const SILENCE_MS = 500;
+/** A client that is silent at so many checks has probably replayed everything. A pause of the server counts as one. */
+const [SILENT_CHECKS, CHECK_MS] = [5, 100] as const;
 
 /**
  * How far the client is with the replay of its XA branches. `paused` rests on a time, so it may serve progress but never safety.
@@ -31,7 +31,9 @@ export class Replay {
   readonly #transactions = new Set<number | string>();
   #isOver: boolean;
   #branches: BranchReplay;
-  #heardAt: number;
+  #silentChecks = 0;
+  #cancelCheck: Cancel | null = null;
+  readonly #afterBranches: (() => void)[] = [];
   /** That of the last command that has named one. */
   #lastTransaction: number | string | null = null;
   #sends: Set<string> | null = null;
@@ -45,8 +47,8 @@ export class Replay {
     this.#deps = deps;
     this.#isOver = !isReconnect;
     this.#branches = isReconnect ? 'replaying' : 'over';
-    this.#heardAt = deps.clock.now();
     if (this.#isOver) return;
+    this.#checkSilence();
     this.#sends = new Set();
     deps.clock.after(SENDS_MS, () => (this.#sends = null));
   }
@@ -62,9 +64,13 @@ export class Replay {
 
   /** Calls `then` as soon as the client is not `replaying` any more. */
   afterBranches(then: () => void): void {
-    if (!this.#deps.hasUnreadInput()) this.#noteSilence();
-    if (this.#branches === 'replaying') this.#deps.clock.after(POLL_MS, () => this.afterBranches(then));
+    if (this.#branches === 'replaying') this.#afterBranches.push(then);
     else then();
+  }
+
+  /** Call this when the connection has ended. */
+  stop(): void {
+    this.#cancelCheck?.();
   }
 
   /** True while a replayed transaction is open. */
@@ -116,8 +122,7 @@ export class Replay {
 
   /** The client replays its transactions one after the other, and before all other messages and requests. */
   #followBranches(command: Command): void {
-    this.#noteSilence();
-    this.#heardAt = this.#deps.clock.now();
+    this.#silentChecks = -1;
     if (command.kind === 'KeepAliveInfo') this.#branches = 'paused';
     else if (AFTER_REPLAY.includes(command.kind)) this.#branches = 'over';
     else if ('transactionId' in command) {
@@ -130,9 +135,14 @@ export class Replay {
     }
   }
 
-  #noteSilence(): void {
-    if (this.#branches === 'replaying' && this.#deps.clock.now() >= this.#heardAt + SILENCE_MS)
-      this.#branches = 'paused';
+  #checkSilence(): void {
+    const { clock, hasUnreadInput } = this.#deps;
+    this.#cancelCheck = clock.after(CHECK_MS, () => {
+      this.#silentChecks = hasUnreadInput() ? -1 : this.#silentChecks + 1;
+      if (this.#branches === 'replaying' && this.#silentChecks >= SILENT_CHECKS) this.#branches = 'paused';
+      if (this.#branches === 'replaying') return this.#checkSilence();
+      for (const then of this.#afterBranches.splice(0)) then();
+    });
   }
 
   #onTransaction({ step, transactionId: id }: CommandOf<'TransactionInfo'>): void {

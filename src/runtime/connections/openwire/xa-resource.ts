@@ -3,7 +3,7 @@
  * PREPARE and the commit report failed work, because the resource adapter closes all its sessions after a ConnectionError.
  * Source: docs/clients/xa.md.
  */
-import { LIMITS, textHash } from '../../../base/index.ts';
+import { textHash } from '../../../base/index.ts';
 import { isUnresolved } from '../../../core/broker/index.ts';
 import {
   TRANSACTION,
@@ -78,7 +78,7 @@ export class XaResource implements BranchMember {
     const done = (refused: Refusal | null): void => answer(info, refused);
     switch (info.step) {
       case TRANSACTION.begin:
-        this.#begin(info, id);
+        this.#begin(info, xid);
         return answer(info);
       case TRANSACTION.end:
         return this.#end(info, xid);
@@ -117,13 +117,13 @@ export class XaResource implements BranchMember {
   close(): void {
     for (const branch of this.#branches) this.#manager.open.leave(branch, this);
     this.#branches.clear();
+    this.#host.replay.stop();
   }
 
-  #begin(info: Info, id: XaTransactionId): void {
+  #begin(info: Info, xid: string): void {
     const { open } = this.#manager;
     const { replay } = this.#host;
     const { context } = this.client;
-    const xid = xidText(id);
     const stored = context.broker.branches.get(xid);
     // A manager may use an XID again when its branch has ended.
     const isReused = stored?.stage === 'completed' && replay.branches === 'over';
@@ -134,7 +134,6 @@ export class XaResource implements BranchMember {
       (replay.branches === 'replaying' || (isNew && stored?.stage === 'joined')
         ? FAILURES.interrupted
         : null) ??
-      ((id.global?.length ?? 0) + (id.branch?.length ?? 0) > LIMITS.xidBytes ? FAILURES.xid : null) ??
       this.#whyNoMore();
     if (failure !== null) return open.fail(xid, failure);
     this.#storeDirectDeliveries();

@@ -50,11 +50,9 @@ export const XA_BUGS = {
     description:
       'only the active server knows that a second connection has joined a branch (docs/clients/xa.md)',
     plant: changing(({ amqp: { xa } }) => {
-      const dissociate = xa.open.dissociate.bind(xa.open);
-      xa.open.dissociate = (branch, member, done) => {
-        branch.join = 'stored';
-        dissociate(branch, member, done);
-      };
+      const associate = xa.open.associate.bind(xa.open);
+      xa.open.associate = (xid, member, create) =>
+        Object.assign(associate(xid, member, create), { join: 'stored' });
     }),
     ...NEEDS,
   },

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../../../src/base/index.ts';
 import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
+import { sharedQueue } from '../../../../src/server/api/declared-queues.ts';
 import { CURRENT_RELEASE, seventhRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
 import { XaClient, xidOf } from '../../../support/clients/xa-client.ts';
 import { AmqpPair, type AmqpPairOptions } from '../../../support/memory/amqp-pair.ts';
@@ -225,6 +226,21 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
     expect([await client.ask(X, 'prepare'), lengths().replies]).toEqual([COMMFAIL, 0]);
   });
 
+  test.each(['BEGIN', 'END'])(
+    'a resumed branch is refused, although its last part is replayed whole up to its %s',
+    async (last) => {
+      const { pair, client, lengths } = await withOrder();
+      await client.work(X, { sends: REPLY });
+      client.begin(X);
+      await (last === 'END' ? client.ask(X, 'end') : pair.run(1_000));
+      await interrupt(pair);
+      await client.failOver(pair, 1_000);
+      client.send(X, 'replies', 'reply');
+      await client.ask(X, 'end');
+      expect([await client.ask(X, 'prepare'), lengths().replies]).toEqual([COMMFAIL, 0]);
+    },
+  );
+
   test('a sender that begins each branch at once loses only the interrupted one', async () => {
     const pair = await upgraded(await AmqpPair.start());
     const client = await XaClient.simulated(pair);
@@ -256,6 +272,62 @@ test('a connection that has joined before stores its next branch, which another 
     await (await XaClient.simulated(pair)).prepare(X, { sends: REPLY }),
     pair.server.broker.branches.get(Y),
   ]).toEqual([COMMFAIL, null]);
+});
+
+test('a wait of the server does not end the replay', async () => {
+  const { pair, client } = await withOrder();
+  const destination = { kind: 'temporaryQueue', name: `${client.id}:1` } as const;
+  await client.work(X, { sends: REPLY });
+  await pair.takeOver('crash');
+  client.tracked.unshift({ kind: 'DestinationInfo', commandId: 0, destination, operation: DESTINATION.add });
+  pair.serving.disk.slow(400);
+  await client.failOver(pair);
+  await pair.run(2_500);
+  pair.serving.disk.slow(1);
+  expect(await client.ask(X, 'prepare')).toBe(COMMFAIL);
+});
+
+test('a branch that acknowledges the message of another one is rolled back', async () => {
+  const { client, receives, lengths } = await withOrder();
+  await client.work(X, { receives, sends: REPLY });
+  expect([
+    await client.prepare(Y, { receives, sends: REPLY }),
+    await client.ask(X, 'commit'),
+    lengths(),
+  ]).toEqual([RB, 'ok', { orders: 0, replies: 1 }]);
+});
+
+test("another user's join does not make the branch theirs", async () => {
+  const pair = await upgraded(await guarded({}));
+  const [ann, bob] = [
+    await XaClient.simulated(pair, { userName: 'ann', password: 'ann' }),
+    await XaClient.simulated(pair, { userName: 'bob', password: 'bob' }),
+  ];
+  for (const one of [ann, bob]) await one.work(X, { sends: REPLY });
+  expect([await bob.ask(X, 'commit'), await bob.ask(X, 'prepare'), await ann.ask(X, 'prepare')]).toEqual([
+    RMFAIL,
+    RMFAIL,
+    'ok',
+  ]);
+  expect([await bob.recover(), await ann.recover()]).toEqual([[], [X]]);
+});
+
+test('the dead letters of a queue that has gone are listed by themselves', async () => {
+  const { pair, client } = await withOrder();
+  await client.prepare(X, { sends: REPLY });
+  await pair.commit({ type: 'endQueue', name: 'replies' });
+  await client.ask(X, 'commitPrepared');
+  expect(
+    sharedQueue({ broker: pair.server.broker, profile: { queues: {} } }, 'DLQ.replies')?.queue.length,
+  ).toBe(1);
+});
+
+test('without transactions, a repeat that the resource adapter rejects is a dead letter', async () => {
+  const { pair, client, receives } = await withOrder();
+  const cause = { className: 'java.lang.Throwable', message: 'Duplicate delivery to ActiveMQSession' };
+  client.acknowledge(null, receives[0], { ackType: ACK.poison, cause });
+  await pair.run(1_000);
+  expect(deadLetterReasons(pair, 'orders')).toHaveLength(1);
 });
 
 test("a repeat that the resource adapter rejects is no dead letter while the adapter's first attempt is open", async () => {
@@ -352,7 +424,7 @@ describe('beside queues', () => {
       destination: { kind: 'queue', name: 'replies' },
       operation: DESTINATION.remove,
     });
-    expect(client.error).toContain(X);
+    expect(client.error).toContain('prepared XA branch');
     await pair.commit({ type: 'endQueue', name: 'replies' });
     expect([await client.ask(X, 'commitPrepared'), deadLetterReasons(pair, 'replies')]).toEqual([
       'ok',
