@@ -1,5 +1,5 @@
 /** The comparison with ActiveMQ's own counts. Source: docs/reference/move.md. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MoverEvents } from '../../src/cli/move/java-mover.ts';
 import { MoveRun } from '../../src/cli/move/move-run.ts';
 
@@ -24,3 +24,25 @@ test.each([
     expect(run.left.get('orders')?.join()).toMatch(expected);
   },
 );
+
+test('a long queue shows its progress, with the time that is left', async () => {
+  const [now, said] = [
+    vi.spyOn(performance, 'now').mockReturnValue(0),
+    vi.spyOn(console, 'error').mockReturnValue(),
+  ];
+  vi.spyOn(console, 'log').mockReturnValue();
+  onTestFinished(() => void vi.restoreAllMocks());
+  const mover = {
+    run: (_: unknown, { moved }: MoverEvents) => {
+      for (const ms of [3_000, 6_000, 9_000]) {
+        now.mockReturnValue(ms);
+        moved?.(['orders', '500', '0']);
+      }
+      return Promise.resolve(null);
+    },
+  };
+  const run = new MoveRun(mover as never, {} as never, {} as never, { isDryRun: false } as never);
+  run.sizes = new Map([['orders', 4_000]]);
+  await run.transfer('orders', ['queue', 'orders']);
+  expect(said.mock.calls).toEqual([['moving orders: 1,000 of 4,000, about 18 s left']]);
+});

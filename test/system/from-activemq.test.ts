@@ -172,6 +172,7 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
     activemq: { url: urlOf('ssl', ...ofActiveMq), ...login },
     lockstep: { url: urlOf('ssl', ...ofPair), ...login, trustStore: join(pair.home, 'made', 'broker.crt') },
     jmx: site.jmx,
+    deadLetters: ['invoices.*.dead'],
     subscriptions: [
       { clientId: 'billing', name: 'north', user: 'ann' },
       { clientId: 'reports', name: 'all', user: 'bob' },
@@ -180,6 +181,19 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
   const closed = { ...file, activemq: { ...file.activemq, trustStorePassword: undefined } };
   expect((await runMove(pair, closed, '--profile', made)).output).toMatch(
     /activemq\.trustStore: .*PKCS#12 needs trustStorePassword/,
+  );
+  expect(
+    (
+      await runMove(
+        pair,
+        { ...file, deadLetters: [], queues: ['invoices.>'] },
+        '--dry-run',
+        '--profile',
+        made,
+      )
+    ).output,
+  ).toMatch(
+    /failing\.dead has former dead letters[^]*from the queue invoices\.failing\.dead to invoices\.failing\.dead/,
   );
   const rehearsal = await runMove(pair, file, '--dry-run', '--profile', made);
   expect(rehearsal.code, rehearsal.output).toBe(0);

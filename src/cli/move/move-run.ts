@@ -1,5 +1,5 @@
 /** One run of the mover in either direction. It counts what moves, and keeps the reasons for what stays. */
-import { countText, countWithNoun, matchesActiveMqPattern } from '../../base/index.ts';
+import { countText, countWithNoun, durationText, matchesActiveMqPattern } from '../../base/index.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { UNLIMITED, type JavaMover, type MoveTerms } from './java-mover.ts';
 import type { MoveFile } from './move-file.ts';
@@ -10,6 +10,7 @@ export const RECEIPTS = 'lockstep.move';
 export const isOwnQueue = (name: string): boolean => name === RECEIPTS || name.startsWith(`${RECEIPTS}.`);
 
 const LISTED_MAX = 100;
+const PROGRESS_MS = 5_000;
 
 /** `bytes`: only in a dry run. */
 type Amount = { messages: number; bytes: number };
@@ -43,7 +44,7 @@ export class MoveRun {
   }
 
   get total(): number {
-    return [...this.#arrived.values()].reduce((sum, { messages }) => sum + messages, this.#unseen);
+    return messagesIn(this.#arrived) + this.#unseen;
   }
 
   isChosen(queue: string): boolean {
@@ -56,19 +57,27 @@ export class MoveRun {
     const moved = new Map<string, Amount>();
     let reasons: string[] = [];
     let known = 0;
+    const progress = progressOf(source, (this.sizes.get(source) ?? 0) - (this.#taken.get(source) ?? 0));
     const obstacle = await this.mover.run(command, {
       started: () => {
         reasons = [];
         if (isDryRun) moved.clear();
       },
-      moved: ([target = '', ...amount]) => add(moved, [as ?? target, ...amount]),
+      moved: ([target = '', ...amount]) => {
+        add(moved, [as ?? target, ...amount]);
+        progress(messagesIn(moved));
+      },
+      item: () =>
+        console.error(
+          `warning: ${source} has former dead letters, which stay in it. If it is a dead-letter queue, list it under deadLetters in the file`,
+        ),
       known: ([count]) => (known += Number(count)),
       left: ([message, why]) => void reasons.push(`${message}: ${why}`),
       space: async (queue) => (isDryRun ? UNLIMITED : this.#spaceIn(queue)),
     });
     if (obstacle !== null) reasons.push(obstacle);
     this.left.set(source, reasons);
-    const messages = [...moved.values()].reduce((sum, amount) => sum + amount.messages, 0);
+    const messages = messagesIn(moved);
     this.#taken.set(source, (this.#taken.get(source) ?? 0) + messages + known);
     // ActiveMQ shows a browser only the start of a long queue.
     const size = isDryRun && obstacle === null ? (this.sizes.get(source) ?? 0) : 0;
@@ -156,6 +165,22 @@ export class MoveRun {
     }
     return problems.length === 0;
   }
+}
+
+const messagesIn = (amounts: ReadonlyMap<string, Amount>): number =>
+  [...amounts.values()].reduce((sum, { messages }) => sum + messages, 0);
+
+/** Returns a function that now and then prints how far a source is. `total`: ActiveMQ's count; 0 if it is not known. */
+function progressOf(source: string, total: number): (moved: number) => void {
+  const startedAt = performance.now();
+  let shownAt = startedAt;
+  return (moved) => {
+    const now = performance.now();
+    if (now < shownAt + PROGRESS_MS) return;
+    shownAt = now;
+    const rest = ` of ${countText(total)}, about ${durationText(((now - startedAt) * (total - moved)) / moved)} left`;
+    console.error(`moving ${source}: ${countText(moved)}${moved < total ? rest : ' so far'}`);
+  };
 }
 
 function add(amounts: Map<string, Amount>, [name = '', messages, bytes]: readonly string[]): void {

@@ -77,8 +77,9 @@ async function move(path: string, flags: MoveFlags): Promise<void> {
   if (!isChecked) sentences.push("This was not compared with ActiveMQ's own counts.");
   else if (isComplete && !isDryRun)
     sentences.push(
-      `The counts agree, and nothing stays behind${file.queues === undefined ? '' : ' in the chosen queues'}.`,
+      `The counts agree, and nothing stays behind in ${file.queues === undefined ? 'queues or subscriptions' : 'the chosen queues'}.`,
     );
+  if (!isBack) console.error('note: retained MQTT messages do not move. If you have any, publish them again');
   console.log(sentences.join(' '));
   if (!isComplete) throw new MoveError('LS_MOVE_LEFT', moveErrors.LS_MOVE_LEFT(isDryRun));
 }

@@ -7,6 +7,8 @@ import { isOwnQueue, matchesAny, RECEIPTS, type MoveRun } from './move-run.ts';
 const QUEUE_LIST = 'the list of queues';
 const COUNTS = "the comparison with ActiveMQ's own counts";
 const SCHEDULER = 'the scheduler';
+/** ActiveMQ's own names, and those that have this meaning in the pair. */
+const DEAD_LETTERS = ['ActiveMQ.DLQ.>', 'DLQ.*.>'];
 
 const sourceOf = (queue: string): string => `the queue ${quoteClientId(queue)}`;
 const subscriptionText = (clientId: string, name: string): string =>
@@ -84,7 +86,7 @@ export class MoveToPair {
   }
 
   #hasDeadLetters(queue: string): boolean {
-    return /(?:^|[^a-z])DLQ(?:[^a-z]|$)/i.test(queue) || matchesAny(this.#run.file.deadLetters, queue);
+    return matchesAny([...DEAD_LETTERS, ...this.#run.file.deadLetters], queue);
   }
 
   /** Those with a wildcard come late, because they would deliver the messages of others. All may add to the dead letters. */

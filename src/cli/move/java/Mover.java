@@ -72,7 +72,9 @@ public class Mover {
         return;
       case "queue":
       case "deadLetters":
-        new Transfer(brokers, parent, new QueueSource(brokers, words.get(0), verb.equals("deadLetters")), brokers.isDryRun).run();
+        QueueSource queue = new QueueSource(brokers, words.get(0), verb.equals("deadLetters"));
+        new Transfer(brokers, parent, queue, brokers.isDryRun).run();
+        if (queue.hasSeenFailure) parent.write("item");
         return;
       case "subscription":
       case "countSubscription":

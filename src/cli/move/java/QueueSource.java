@@ -5,6 +5,8 @@ import org.apache.activemq.command.*;
 class QueueSource extends Source {
   private static final String DEAD_LETTERS = "DLQ.";
 
+  /** One of its ordinary messages has been a dead letter of another queue. */
+  boolean hasSeenFailure;
   private final ActiveMQQueue queue;
   private final boolean hasDeadLetters;
   private final Set<ActiveMQDestination> created = new HashSet<>();
@@ -62,19 +64,14 @@ class QueueSource extends Source {
     copy.setDestination(queueOf(copy));
     removeSchedule(copy);
     if (brokers.isBack) addressBack(copy);
-    else if (origin != null && origin.isQueue() && !origin.isTemporary() && !origin.isComposite() && isDeadLetter(copy, origin)) {
+    else if (!hasDeadLetters) hasSeenFailure |= copy.getProperty("dlqDeliveryFailureCause") != null && origin != null && !origin.equals(queue);
+    else if (origin != null && origin.isQueue() && !origin.isTemporary() && !origin.isComposite()) {
       // Without its queue, a dead letter could not return.
       if (created.add(origin)) brokers.target.refusalOf(brokers.target.start(new DestinationInfo(brokers.target.id, DestinationInfo.ADD_OPERATION_TYPE, origin)));
       String name = origin.getPhysicalName();
       copy.setDestination(new ActiveMQQueue(name.startsWith(DEAD_LETTERS) ? name : DEAD_LETTERS + name));
     }
     return null;
-  }
-
-  /** An individual dead-letter queue has the name of its queue with any prefix and suffix. */
-  private boolean isDeadLetter(Message message, ActiveMQDestination origin) throws Exception {
-    String own = queue.getPhysicalName(), failed = origin.getPhysicalName();
-    return hasDeadLetters || (!own.equals(failed) && own.contains(failed) && message.getProperty("dlqDeliveryFailureCause") != null);
   }
 
   private void addressBack(Message copy) throws Exception {
