@@ -1,8 +1,8 @@
 /** Finds the files that a configuration refers to, and the values of its `${…}`. */
-import { createDecipheriv, createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { errorText, isUtf8 } from '../../base/index.ts';
+import { errorText } from '../../base/index.ts';
+import { ALGORITHMS_TEXT, DEFAULT_ENCRYPTOR, jasyptText, type Encryptor } from './jasypt.ts';
 import { javaText, parseProperties, readBytes, type Property } from './java-files.ts';
 import type { Outcome, SourceLocation, Report } from './report.ts';
 
@@ -12,8 +12,8 @@ const LENGTH_MAX = 65_536;
 
 export class ConfDirectory {
   readonly report: Report;
-  /** Jasypt's password for values of the form ENC(…). */
-  encryptionPassword: string | undefined;
+  /** For values of the form ENC(…). */
+  encryptor: Encryptor;
   readonly #path: string;
   readonly #environment: NodeJS.ProcessEnv;
   readonly #fromFiles = new Map<string, string>();
@@ -22,7 +22,7 @@ export class ConfDirectory {
 
   constructor(path: string, environment: NodeJS.ProcessEnv, report: Report) {
     this.report = report;
-    this.encryptionPassword = environment['ACTIVEMQ_ENCRYPTION_PASSWORD'];
+    this.encryptor = { ...DEFAULT_ENCRYPTOR, password: environment['ACTIVEMQ_ENCRYPTION_PASSWORD'] ?? '' };
     this.#path = path;
     this.#environment = environment;
     const flags = `${environment['ACTIVEMQ_OPTS'] ?? ''} ${environment['ACTIVEMQ_SSL_OPTS'] ?? ''}`;
@@ -74,17 +74,27 @@ export class ConfDirectory {
   }
 
   /** Returns other values unchanged, and undefined if an encrypted one can't be read. */
-  decrypted(value: string, name: string, place: SourceLocation): string | undefined {
+  decrypted(
+    value: string,
+    name: string,
+    place: SourceLocation,
+    encryptor = this.encryptor,
+  ): string | undefined {
     const encoded = /^\s*ENC\((.*)\)\s*$/.exec(value)?.[1];
     if (encoded === undefined) return value;
-    const plain = jasyptText(Buffer.from(encoded, 'base64'), this.encryptionPassword ?? '');
+    const plain = jasyptText(Buffer.from(encoded, 'base64'), encryptor);
     if (plain === undefined)
       this.report.add(
         'unknown',
         place,
-        `the value of ${name} is encrypted. Import again with its password in ACTIVEMQ_ENCRYPTION_PASSWORD, or with plain values if the algorithm is not PBEWithMD5AndDES`,
+        `the value of ${name} is encrypted. Import again with its password in ACTIVEMQ_ENCRYPTION_PASSWORD, or with plain values if the algorithm is not ${ALGORITHMS_TEXT}`,
       );
     return plain;
+  }
+
+  /** A login module has its own encryptor, which takes only the password from elsewhere. */
+  moduleEncryptor(algorithm = DEFAULT_ENCRYPTOR.algorithm): Encryptor {
+    return { ...DEFAULT_ENCRYPTOR, password: this.encryptor.password, algorithm };
   }
 
   /** Returns the path of a Spring resource. A copied directory has its files elsewhere, so they are also found by name. */
@@ -126,20 +136,5 @@ export class ConfDirectory {
   #valueOf(name: string, place: SourceLocation): string | undefined {
     const value = this.#fromFiles.get(name) ?? this.variable(name);
     return value === undefined ? undefined : this.decrypted(value, `\${${name}}`, place);
-  }
-}
-
-/** Decrypts Jasypt's default form: a salt of 8 bytes, and PBES1 with MD5, DES and 1,000 rounds. Source: RFC 8018 §6.1. */
-function jasyptText(bytes: Buffer, password: string): string | undefined {
-  let digest = Buffer.concat([Buffer.from(password), bytes.subarray(0, 8)]);
-  for (let round = 0; round < 1_000; round += 1) digest = createHash('md5').update(digest).digest();
-  const key = digest.subarray(0, 8);
-  try {
-    // OpenSSL 3 has no DES, but Triple DES with three equal keys is the same.
-    const cipher = createDecipheriv('des-ede3-cbc', Buffer.concat([key, key, key]), digest.subarray(8));
-    const plain = Buffer.concat([cipher.update(bytes.subarray(8)), cipher.final()]);
-    return isUtf8(plain) ? plain.toString() : undefined;
-  } catch {
-    return undefined;
   }
 }

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { NO_LOGINS, type Account, type Logins } from './accounts.ts';
 import type { ImportContext } from './context.ts';
 import type { Element } from './element.ts';
+import type { Encryptor } from './jasypt.ts';
 import { parseLoginConfig, type LoginModule, type Property } from './java-files.ts';
 import { importLdap } from './ldap.ts';
 import type { SourceLocation } from './report.ts';
@@ -116,7 +117,11 @@ async function readModule(
   if (kind === 'PropertiesLoginModule' && proof === 'password')
     found = fileModule(
       context,
-      passwordAccounts(context, await read('properties.user', 'user'), option('decrypt') === 'true'),
+      passwordAccounts(
+        context,
+        await read('properties.user', 'user'),
+        option('decrypt') === 'true' ? conf.moduleEncryptor(option('algorithm')) : null,
+      ),
       await read('properties.group', 'group'),
     );
   else if (kind === 'TextFileCertificateLoginModule' && proof === 'certificate')
@@ -157,11 +162,11 @@ type FileAccount = Omit<Account, 'groups' | 'isPrincipal'>;
 function passwordAccounts(
   { conf }: ImportContext,
   users: ReadonlyMap<string, Property>,
-  decrypts: boolean,
+  encryptor: Encryptor | null,
 ): FileAccount[] {
   return [...users].flatMap(([name, property]) => {
     const { value, where, isAscii } = property;
-    const password = decrypts ? conf.decrypted(value, name, property) : value;
+    const password = encryptor === null ? value : conf.decrypted(value, name, property, encryptor);
     if (!isAscii)
       conf.report.add(
         'rights',

@@ -20,7 +20,12 @@ export async function importLdap(
     'roleBase',
     'roleSearchMatching',
   ].map(option);
-  const password = conf.decrypted(option('connectionPassword') ?? '', 'connectionPassword', place);
+  const password = conf.decrypted(
+    option('connectionPassword') ?? '',
+    'connectionPassword',
+    place,
+    conf.moduleEncryptor(option('algorithm')),
+  );
   const isSsl = option('connectionProtocol') === 'ssl';
   const nameAttribute = match?.[1] ?? '';
   const isOn = (name: string): boolean => option(name)?.toLowerCase() === 'true';
