@@ -175,6 +175,17 @@ test('a JKS needs no keytool, and a store that stays closed is reported', async 
   await Promise.all([
     newKey(conf, 'broker.jks', 'CN=broker', '-storetype', 'JKS', '-keypass', 'key-secret'),
     newKey(conf, 'broker.p12', 'CN=broker'),
+    newKey(
+      conf,
+      'old.jks',
+      'CN=old',
+      '-storetype',
+      'JKS',
+      '-keypass',
+      'key-secret',
+      '-startdate',
+      '2001/01/01',
+    ),
   ]);
   const importWith = (store: string, password: string, PATH = '') =>
     importActiveMq(conf, {
@@ -191,6 +202,7 @@ test('a JKS needs no keytool, and a store that stays closed is reported', async 
   expect(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))).toBe(true);
   for (const [store, password, path, why] of [
     ['broker.jks', 'wrong', conf, 'it has no key that its password opens'],
+    ['old.jks', 'key-secret', conf, 'the certificate of CN=old has expired on '],
     ['cut.jks', PASSWORD, conf, 'it is incomplete'],
     ['broker.p12', PASSWORD, conf, 'keytool was not found'],
     ['broker.p12', 'wrong', process.env['PATH'], "keytool can't open it"],

@@ -8,7 +8,9 @@ import { ConfDirectory } from './conf-directory.ts';
 import { importConnectors } from './connectors.ts';
 import { ImportContext, type ImportRequest } from './context.ts';
 import { accountForRest, unknownGuards } from './leftovers.ts';
+import { importPairLimits } from './limits.ts';
 import { importLogins } from './logins.ts';
+import { reportMoveNeeds } from './move-needs.ts';
 import { importPolicies } from './policies.ts';
 import { Report, type ReportText } from './report.ts';
 import { readSpringFiles } from './spring.ts';
@@ -28,12 +30,15 @@ export async function importActiveMq(path: string, request: ImportRequest): Prom
     context,
     guards.length + context.plugins('authorizationPlugin').length > 0,
   );
-  const { hasPlainListener, listeners, further } = await importConnectors(context, logins.needsCertificates);
+  const connectors = await importConnectors(context, logins.needsCertificates);
+  const { hasPlainListener, listeners, further, protocols } = connectors;
   if (logins.hasDirectory && hasPlainListener) context.set('ldap', { loginsWithoutTls: 'allow' });
   const topics = await importDestinations(context);
   const access = importAuthorization(context, logins, guards, topics);
   importPolicies(context);
   importBroker(context);
+  importPairLimits(context, protocols.has('mqtt'));
+  reportMoveNeeds(context, connectors, access.rules);
   context.set('access', { withoutRules: access.rules.length > 0 ? 'deny' : 'allow' });
   for (const root of roots) accountForRest(root);
   return {
@@ -64,6 +69,12 @@ function importBroker(context: ImportContext): void {
   const jmsxUserId = broker.flag('populateJMSXUserID') === true ? 'login' : 'sender';
   context.set('access', { jmsxUserId });
   broker.note('translated', 'populateJMSXUserID', `access.jmsxUserId: ${jmsxUserId}`);
+  if (jmsxUserId === 'login')
+    broker.note(
+      'differs',
+      'populateJMSXUserID',
+      'so that moved messages keep their JMSXUserID, add the user of lockstep move to access.jmsxUserIdTrusted',
+    );
   const offlineMs = broker.number('offlineDurableSubscriberTimeout') ?? -1;
   if (offlineMs > 0)
     context.set('mqtt', {

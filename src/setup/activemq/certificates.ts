@@ -34,6 +34,23 @@ async function entriesOf(context: ImportContext, name: StoreName): Promise<KeySt
 
 const pemOf = (certificates: readonly X509Certificate[]): string => certificates.map(String).join('');
 
+const isExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < Date.now();
+const endOf = ({ validTo }: X509Certificate): string => dateText(Date.parse(validTo));
+
+function reportExpired(
+  element: Element,
+  name: StoreName,
+  certificates: readonly X509Certificate[],
+  effect: string,
+): void {
+  for (const one of certificates.filter(isExpired))
+    element.note(
+      'rights',
+      name,
+      `the certificate of ${one.subject.replaceAll('\n', ', ')} has expired on ${endOf(one)}. ${effect}, so replace it`,
+    );
+}
+
 /** Returns false if TLS listeners would have no certificate. */
 export async function importKeyStore(context: ImportContext): Promise<boolean> {
   const element = sslContextOf(context) ?? context.broker;
@@ -59,8 +76,9 @@ export async function importKeyStore(context: ImportContext): Promise<boolean> {
     element.note(
       'differs',
       'keyStore',
-      `both servers use this certificate, which is for ${hosts} and valid until ${dateText(Date.parse(own.validTo))}. Clients that check host names must reach both under such a name`,
+      `both servers use this certificate, which is for ${hosts}${isExpired(own) ? '' : ` and valid until ${endOf(own)}`}. Clients that check host names must reach both under such a name`,
     );
+    reportExpired(element, 'keyStore', entry.chain, 'Clients that check it refuse to connect');
     if (others.length > 0)
       element.note(
         'differs',
@@ -94,6 +112,7 @@ export async function importTrustStore(context: ImportContext): Promise<boolean>
     if (trusted.length === 0) throw new Error('it has no certificate');
     context.set('tls', { clientCaFile: context.addFile('client-ca.crt', pemOf(trusted)) });
     element.note('translated', 'trustStore', 'its certificates are in tls.clientCaFile');
+    reportExpired(element, 'trustStore', trusted, 'The pair refuses the clients that depend on it');
     for (const { issuer, subject } of trusted)
       if (!trusted.some((one) => one.subject === issuer))
         element.note(

@@ -1,5 +1,5 @@
 /** Converts transport connectors to listeners, and their options to limits. */
-import { LISTENER_KINDS, profileSizeText, type ListenerKind } from '../../base/index.ts';
+import { LISTENER_KINDS, profileSizeText, type ListenerKind, type ProtocolName } from '../../base/index.ts';
 import { isLoopbackHost, profileOptions } from '../../profile/index.ts';
 import type { ImportedBroker, ImportedExtraListener, ImportedListener } from '../imported.ts';
 import { importKeyStore, importTrustStore } from './certificates.ts';
@@ -48,7 +48,7 @@ const hasTls = ({ kind }: Pick<Connector, 'kind'>): boolean =>
   ['tls', 'wss'].includes(LISTENER_KINDS[kind].transport);
 
 export type ImportedConnectors = Pick<ImportedBroker, 'listeners' | 'further'> &
-  Readonly<{ hasPlainListener: boolean }>;
+  Readonly<{ hasPlainListener: boolean; protocols: ReadonlySet<ProtocolName> }>;
 
 /** `needsCertificates`: clients with TLS could only log in with a certificate. */
 export async function importConnectors(
@@ -87,7 +87,8 @@ export async function importConnectors(
       'no connector is left, so the pair accepts OpenWire clients only from its own machines. Change listeners in both profiles',
     );
   }
-  return { listeners, further, hasPlainListener: !connectors.every(hasTls) };
+  const protocols = new Set(found.map(({ kind }) => LISTENER_KINDS[kind].protocol));
+  return { listeners, further, hasPlainListener: !connectors.every(hasTls), protocols };
 }
 
 /** Returns null if it becomes no listener. */
@@ -232,7 +233,7 @@ function importLimits(context: ImportContext, connectors: readonly Connector[]):
     context.set('mqtt', { connectionsMax: Math.min(connections, mqtt.connectionsMax.max) });
   const [first] = connectors;
   first?.element.remark(
-    'differs',
+    'common',
     connections === Infinity
       ? 'a connector had no maximumConnections, but the pair has a limit for all listeners together. See mqtt.connectionsMax'
       : `maximumConnections of the connectors became one limit for all listeners together, mqtt.connectionsMax: ${connections}`,

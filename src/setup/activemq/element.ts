@@ -98,8 +98,13 @@ export class Element {
 
   /** `attribute`: the one that the note is about. The text follows its name, which is marked if ActiveMQ's default applies. */
   note(outcome: Outcome, attribute: string, text: string): void {
-    const subject = this.#take(attribute) === undefined ? `${attribute} (ActiveMQ's default)` : attribute;
-    this.#conf.report.add(outcome, this.at(attribute), `${subject}: ${text}`);
+    const isDefault = this.#take(attribute) === undefined;
+    const subject = isDefault ? `${attribute} (ActiveMQ's default)` : attribute;
+    this.#conf.report.add(
+      isDefault && outcome === 'differs' && this.name === 'broker' ? 'common' : outcome,
+      this.at(attribute),
+      `${subject}: ${text}`,
+    );
   }
 
   /** Adds a note about the element. */

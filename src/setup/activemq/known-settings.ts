@@ -85,11 +85,7 @@ export const ELEMENTS: readonly Row[] = [
     'priorityDispatchPolicy priorityNetworkDispatchPolicy',
     'consumers take turns, whatever their priority. Use an exclusive consumer',
   ],
-  [
-    'differs',
-    'managementContext',
-    'the pair has no JMX. Use its metrics or API (docs/operate/monitoring.md)',
-  ],
+  ['common', 'managementContext', 'the pair has no JMX. Use its metrics or API (docs/operate/monitoring.md)'],
   [
     'differs',
     'statisticsBrokerPlugin',
@@ -182,7 +178,7 @@ export const ATTRIBUTES: readonly Row[] = [
     'with populateJMSXUserID, the pair always names the user who has logged in',
   ],
   ['differs', 'percentLimit', 'queues have fixed limits. Check sizeMax in queueSettings'],
-  ['differs', 'useJmx', 'the pair has no JMX. Use its metrics or API (docs/operate/monitoring.md)'],
+  ['common', 'useJmx', 'the pair has no JMX. Use its metrics or API (docs/operate/monitoring.md)'],
   [
     'differs',
     `advisoryForConsumed advisoryForDelivery advisoryForDiscardingMessages advisoryForFastProducers advisoryForSlowConsumers advisoryWhenFull

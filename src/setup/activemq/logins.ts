@@ -35,7 +35,11 @@ export async function importLogins(context: ImportContext, isGuarded: boolean): 
     logins.accounts.filter((account) => isUsable(context, account)),
   );
   await setSubjects(context, accounts);
-  const isOpen = plugin === undefined && !isGuarded;
+  // A service such as Amazon MQ keeps both its addresses and its users outside the file.
+  const isWhole = broker
+    .all('transportConnectors', 'transportConnector')
+    .some((one) => one.peek('uri') !== undefined);
+  const isOpen = plugin === undefined && !isGuarded && isWhole;
   const names = new Set(accounts.map(({ name }) => name));
   const anonymousName = logins.anonymous === null ? '' : freeName('anonymous', (name) => names.has(name));
   context.set('access', {
@@ -51,7 +55,9 @@ export async function importLogins(context: ImportContext, isGuarded: boolean): 
   else if (plugin === undefined)
     broker.remark(
       'rights',
-      'no known plugin checks logins, so no client can connect yet. Add users with lockstep user add',
+      isWhole || isGuarded
+        ? 'no known plugin checks logins, so no client can connect yet. Add users with lockstep user add'
+        : 'this file has neither logins nor the address of a connector, so both may be kept elsewhere, as with Amazon MQ. No client can connect yet. If yours log in, add them with lockstep user add. If not, set access.anonymous: allow',
     );
   const needsCertificates = plugin !== undefined && CERTIFICATE_PLUGINS.includes(plugin.name);
   return { ...logins, accounts, anonymousName, needsCertificates };

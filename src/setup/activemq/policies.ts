@@ -61,6 +61,12 @@ export function importPolicies(context: ImportContext): void {
           : 'differs',
         `priorities and expired messages of ${name} are treated as those of other topics, because subscriptions have settings by their own names. Add subscription#<client ID>#<name> to queueSettings`,
       );
+  for (const { element } of new Set([ofTopics, ...byPattern.topic.values()]))
+    if (!element.children.some(({ name }) => name === 'pendingMessageLimitStrategy'))
+      element.remark(
+        'loss',
+        `ActiveMQ dropped nothing for a slow subscriber of a topic. If it is not durable, the pair drops its oldest messages above mqtt.localQueuesSizeMax (${profileSizeText(profileOptions.mqtt.localQueuesSizeMax.default)} for all of them) or mqtt.queueMessagesMax. Make it durable, or raise these`,
+      );
   importDeletion(context, [ofQueues, ...byPattern.queue.values()]);
   broker.note(
     'differs',
@@ -117,7 +123,7 @@ function keepsExpiredMessages(strategy: Element): boolean {
   else
     strategy.remark(
       'differs',
-      'dead letters are now in DLQ.<queue>. Change the programs that read them. If a shared dead-letter queue lacks DLQ in its name, list it under deadLetters for lockstep move',
+      'dead letters are now in DLQ.<queue>. Change the programs that read them. For lockstep move, list the old queues under deadLetters, unless their names start with ActiveMQ.DLQ',
     );
   strategy.note('translated', 'processExpired', `whenExpired: ${keeps ? 'deadLetter' : 'drop'}`);
   return keeps;
@@ -178,14 +184,14 @@ function storeLimits({ broker }: ImportContext): Readonly<{ sizeMax: string; mes
 /** A pair has one time for all queues that clients have created. */
 function importDeletion(context: ImportContext, policies: readonly Policy[]): void {
   const { broker } = context;
-  const { countMax, deleteAfter } = profileOptions.autoQueues;
+  const { deleteAfter } = profileOptions.autoQueues;
   const isPurged = (broker.number('schedulePeriodForDestinationPurge') ?? 0) > 0;
   const longestMs = Math.max(...policies.map(({ inactiveMs }) => inactiveMs ?? Infinity));
   const seconds =
     isPurged && longestMs !== Infinity
       ? Math.min(deleteAfter.max, Math.max(1, Math.ceil(longestMs / 1_000)))
       : 0;
-  context.set('autoQueues', { countMax: countMax.max, deleteAfter: seconds });
+  context.set('autoQueues', { deleteAfter: seconds });
   broker.note(
     'translated',
     'schedulePeriodForDestinationPurge',

@@ -7,6 +7,7 @@ const HEADINGS = {
   rights: 'Logins and permissions differ',
   unknown: 'Not understood, and not imported',
   differs: 'Other differences',
+  common: 'The same for every site',
   translated: 'Translated',
   unneeded: 'Not needed',
 } as const;
@@ -26,7 +27,7 @@ export class Report {
   }
 
   text(): ReportText {
-    const differences = this.#lines(['loss', 'rights', 'unknown', 'differs']);
+    const differences = this.#lines(['loss', 'rights', 'unknown', 'differs', 'common']);
     const rest = this.#lines(['translated', 'unneeded']);
     return { differences: differences.slice(1), whole: `${[...differences, ...rest].slice(1).join('\n')}\n` };
   }

@@ -45,7 +45,7 @@ async function withImports(
     const path = conf.find(element.partialText('resource') ?? '', dirname(file));
     if (basename(path).startsWith('jetty')) {
       element.close(
-        'differs',
+        'common',
         "ActiveMQ's web console, Jolokia and REST API are gone. Use the pair's web console, and change scripts to use its metrics or API (docs/operate/monitoring.md)",
       );
     } else if (!seen.has(path)) {
@@ -79,7 +79,17 @@ function readEncryptor(bean: Element, conf: ConfDirectory): void {
   const [password = variable === undefined ? undefined : conf.variable(variable)] = valuesIn(
     propertyOf(bean, 'password'),
   );
-  conf.encryptionPassword = password ?? conf.encryptionPassword;
+  const [[algorithm], [rounds]] = [
+    valuesIn(propertyOf(bean, 'algorithm')),
+    valuesIn(propertyOf(bean, 'keyObtentionIterations')),
+  ];
+  const before = conf.encryptor;
+  conf.encryptor = {
+    password: password ?? before.password,
+    algorithm: algorithm?.trim() ?? before.algorithm,
+    rounds: Number(rounds ?? before.rounds),
+    hasIv: before.hasIv || bean.children.some((child) => child.peek('name')?.startsWith('ivGenerator')),
+  };
   bean.close('translated', 'it decrypts values of the form ENC(…)');
 }
 

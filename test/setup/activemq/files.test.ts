@@ -123,8 +123,36 @@ test('an encrypted value needs its password', async () => {
   expect([users, unknown]).toEqual([{}, expect.stringContaining('${secret} is encrypted')]);
 });
 
+// Made with Jasypt 1.9.3.
+test.each([
+  ['PBEWithMD5AndDES', 'ivGenerator', 'pp+LIoasrcwVF5ZnIXJIG+IsuEPO84HqZZlcelNvUUo='],
+  ['PBEWithMD5AndTripleDES', 'other', 'RyRBtYDj/EzuSogsZ3bbeClgjhISvG7O'],
+  [
+    'PBEWITHHMACSHA512ANDAES_256',
+    'ivGenerator',
+    '6AG6n0y6dA/RXkorh3gWvI/xCjlMG/+psDZmZn7IBCIDatysnL//GuCz+yBNP8JJ',
+  ],
+  [
+    'PBEWithHmacSHA256AndAES_128',
+    'ivGenerator',
+    'XVcyw+I+ZFlNNRsX9qEFnr1CsouSfhff5aF8kjCDbIs+3ypXUpvl1+jJT6rp/YTt',
+  ],
+])('a value is decrypted with %s and the property %s', async (algorithm, property, value) => {
+  const encryptor = `<bean class="org.jasypt.encryption.pbe.StandardPBEStringEncryptor"><property name="password" value="master"/>
+    <property name="algorithm" value="${algorithm}"/><property name="${property}"/></bean>`;
+  const { users } = await importedFiles({
+    'activemq.xml': brokerXml(
+      usersXml('<authenticationUser username="ann" password="${secret}"/>'),
+      '',
+      encryptor + configurer('a.properties'),
+    ),
+    'a.properties': `secret=ENC(${value})`,
+  });
+  expect(users).toEqual({ ann: 'her password' });
+});
+
 test('imported files are read once, and one that is missing is a possible loss', async () => {
-  const { losses, differences, enabled } = await importedFiles({
+  const { losses, report, enabled } = await importedFiles({
     'activemq.xml': `<beans>${['broker', 'jetty', 'absent'].map((name) => `<import resource="${name}.xml"/>`).join('\n')}</beans>`,
     'broker.xml': brokerXml(
       connectorsXml('amqp://0.0.0.0:1234'),
@@ -134,5 +162,5 @@ test('imported files are read once, and one that is missing is a possible loss',
   });
   expect(Object.keys(enabled)).toEqual(['amqp']);
   expect(losses).toMatch(/activemq.xml:3: absent.xml can't be read[^]*broker.xml:1: camelContext/);
-  expect(differences).toContain("activemq.xml:2: import: ActiveMQ's web console");
+  expect(report.whole).toContain("activemq.xml:2: import: ActiveMQ's web console");
 });

@@ -1,10 +1,21 @@
 /** What ActiveMQ's connectors, destinations and policies become. Source: docs/reference/import-activemq.md. */
 import { expect, test } from 'vitest';
-import { brokerXml, connectorsXml, policiesXml, virtualXml } from '../../support/activemq-conf.ts';
+import {
+  authorizationXml,
+  brokerXml,
+  connectorsXml,
+  policiesXml,
+  virtualXml,
+} from '../../support/activemq-conf.ts';
 import { imported, importedFiles } from './imported.ts';
 
+const LOGINS =
+  '<simpleAuthenticationPlugin><users><authenticationUser username="ann" password="her password" groups="desk"/></users></simpleAuthenticationPlugin>';
+
 test("a broker without settings gets ActiveMQ's defaults", async () => {
-  const { sections, access, rights } = await imported('');
+  const { sections, access, rights } = await imported(
+    connectorsXml('tcp://0.0.0.0:1?wireFormat.maxFrameSize=1048576'),
+  );
   const limits = { sizeMax: '100 GiB', messagesMax: 4_000_000_000 };
   expect(sections).toEqual({
     access: {
@@ -18,7 +29,7 @@ test("a broker without settings gets ActiveMQ's defaults", async () => {
       jmsxUserId: 'sender',
     },
     tls: { clientCertificates: 'none' },
-    amqp: { topicNames: 'activemq' },
+    amqp: { topicNames: 'activemq', messageSizeMax: 2 ** 20, transactionMessagesMax: 100_000 },
     stomp: { messageTypes: 'activemq' },
     queueSettings: {
       '*': {
@@ -29,10 +40,45 @@ test("a broker without settings gets ActiveMQ's defaults", async () => {
       },
       'DLQ.*': limits,
     },
-    autoQueues: { countMax: 100_000, deleteAfter: 0 },
+    autoQueues: { countMax: 100_000, subscriptionsMax: 100_000, temporaryMax: 100_000, deleteAfter: 0 },
   });
   expect(access).toEqual({ users: [], members: [], rules: [] });
   expect(rights).toContain('Add no user until all programs have one');
+});
+
+test.each(['', '<transportConnectors><transportConnector name="openwire"/></transportConnectors>'])(
+  'a file whose logins may be kept elsewhere opens nothing: %j',
+  async (inside) => {
+    const { sections, rights } = await imported(inside);
+    expect([sections['access']?.['anonymous'], rights]).toEqual([
+      'deny',
+      expect.stringContaining('Amazon MQ'),
+    ]);
+  },
+);
+
+test('a slow subscriber is a possible loss unless ActiveMQ dropped its messages too', async () => {
+  const limited = '<policyEntry topic=">"><pendingMessageLimitStrategy/></policyEntry>';
+  expect((await imported(policiesXml(limited))).losses).toBe('');
+  expect((await imported(policiesXml(`${limited}\n<policyEntry topic="images"/>`))).losses).toMatch(
+    /:4: .*slow subscriber/,
+  );
+});
+
+test('the report says what the move will lack', async () => {
+  const lacks = async (uri: string, queue: string): Promise<string[]> => {
+    const entry = `<authorizationEntry queue="${queue}" read="*" write="*" admin="*"/>`;
+    const { losses } = await imported(
+      `${connectorsXml(uri)}<plugins>${LOGINS}${authorizationXml(entry)}</plugins>`,
+    );
+    return losses.match(/needs OpenWire|retained|no entry covers/g) ?? [];
+  };
+  expect(await lacks('tcp://0.0.0.0:1', '>')).toEqual([]);
+  expect(await lacks('mqtt://0.0.0.0:1', 'shop.>')).toEqual([
+    'needs OpenWire',
+    'retained',
+    'no entry covers',
+  ]);
 });
 
 test('connectors become listeners, and their options limits', async () => {
@@ -57,7 +103,7 @@ test('connectors become listeners, and their options limits', async () => {
     mqtt: { connectionsMax: 400, packetSizeMax: 2 ** 20 },
     amqp: { messageSizeMax: 2 ** 20 },
   });
-  expect(found.losses).toBe('');
+  expect(found.losses).not.toContain('maxFrameSize');
   expect(found.rights).toContain(':5: transportConnector: it listened only on 10.0.0.7');
   expect(found.unknown).toContain(':3: uri: the option odd has');
   expect(found.differences).toMatch(/:4: .*only OpenWire[^]*:6: .*only STOMP[^]*:7: .*no http:/);
@@ -123,6 +169,7 @@ test('destinations become queues, and each target that gets no messages is a pos
   expect(sections['queues']).toEqual({ a: { from: ['orders/+'] }, b: {} });
   expect(sections['virtualTopics']).toEqual({ 'Events.>': { prefixes: ['Readers.*.', 'Consumer.*.'] } });
   expect(losses.match(/:\d+: \w+/g)).toEqual([
+    ':2: broker',
     ':5: virtualTopic',
     ':7: topic',
     ':8: filteredDestination',
@@ -143,8 +190,9 @@ test('the report starts with losses and permissions, has the line of each unknow
     'Logins and permissions differ:',
     'Not understood, and not imported:',
     'Other differences:',
+    'The same for every site:',
   ]);
-  expect(report.differences[1]).toMatch(/^ {2}activemq.xml:5: networkConnector/);
+  expect(report.differences[1]).toMatch(/^ {2}activemq.xml:2: broker: ActiveMQ dropped nothing/);
   expect(unknown.match(/:\d+: \w+/g)).toEqual([':2: schedulerSupport', ':4: novel', ':4: novelty']);
   expect(report.whole).not.toContain('hunter2');
 });
