@@ -29,7 +29,9 @@ test('an operator lists, decides and forgets branches, and deletes no queue that
     /as text +'shop-1. first'[^]*receives +1 message from orders: 0/,
   );
   expect((await run('queue list')).output).toMatch(/orders .* 1 in doubt/);
-  expect(await site.api.metrics()).toContain('lockstep_xa_branches{state="prepared"} 2');
+  expect(await site.api.proxy({ method: 'GET', path: '/metrics', query: {}, isText: true }, null)).toContain(
+    'lockstep_xa_branches{state="prepared"} 2',
+  );
   for (const [command, ...more] of [
     ['queue purge', 'orders', '--yes'],
     ['queue delete', 'replies', '--yes'],
