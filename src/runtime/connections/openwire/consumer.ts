@@ -130,6 +130,7 @@ export class Consumer extends JmsConsumer {
 
   /** Returns false if it names messages that this consumer does not have, or not in this order, or that another transaction has. */
   acknowledge(ack: Ack, transaction: ClientTransaction | null): boolean {
+    if (this.#mayAnswerRepeat(ack)) ack = { ...ack, ackType: ACK.delivered };
     this.client.schedule(this);
     this.#repeats.observe(ack);
     if (ENDS_UNREPORTED.includes(ack.ackType)) this.#unreported = 0;
@@ -308,6 +309,20 @@ export class Consumer extends JmsConsumer {
     if (groupSequence < 0) groups.delete(groupId);
     else groups.add(groupId);
     return isFirst;
+  }
+
+  /**
+   * With `transactedIndividualAck`, the client acknowledges a message at once if its branch has had it before a failover. After the
+   * branch's END, that names no transaction, and the rollback follows. So the message must stay, unless the session has no transactions.
+   */
+  #mayAnswerRepeat({ ackType, transactionId, last }: Ack): boolean {
+    return (
+      ackType === ACK.individual &&
+      transactionId === null &&
+      this.#host.replay.hasHadBranches &&
+      !this.#repeats.isPlainSession &&
+      this.#deliveries.mayBeFromEarlierConnection(last)
+    );
   }
 
   #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction): void {

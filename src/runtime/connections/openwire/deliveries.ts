@@ -72,6 +72,11 @@ export class Deliveries {
     if (isAcknowledged && delivery.order > (this.#furthest?.order ?? 0)) this.#furthest = delivery;
   }
 
+  /** True if the consumer may have had this message before its client has reconnected. */
+  mayBeFromEarlierConnection(id: MessageId | null): boolean {
+    return this.#isReplayed && this.#find(id)?.isRedelivery === true;
+  }
+
   /** Takes the deliveries that it names, and all earlier ones, out of the prefetch. A browser is then done with them. */
   passThrough({ ackType, first, last, count }: Ack): void {
     const [from, to] = [this.#find(first), this.#find(last)];

@@ -42,6 +42,11 @@ export class Repeats {
     this.#name = name;
   }
 
+  /** True if the consumer is known to work without transactions. */
+  get isPlainSession(): boolean {
+    return this.#session === 'plain';
+  }
+
   /** Call this for each acknowledgement. */
   observe({ ackType, transactionId }: Ack): void {
     if (transactionId !== null) this.#session = 'transacted';

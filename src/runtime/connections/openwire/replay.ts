@@ -34,6 +34,7 @@ export class Replay {
   #silentChecks = 0;
   #cancelCheck: Cancel | null = null;
   readonly #afterBranches: (() => void)[] = [];
+  #hasHadBranches = false;
   /** That of the last command that has named one. */
   #lastTransaction: number | string | null = null;
   #sends: Set<string> | null = null;
@@ -60,6 +61,11 @@ export class Replay {
 
   get branches(): BranchReplay {
     return this.#branches;
+  }
+
+  /** True if an XA branch may have been among the replayed commands. */
+  get hasHadBranches(): boolean {
+    return this.#hasHadBranches;
   }
 
   /** Calls `then` as soon as the client is not `replaying` any more. */
@@ -130,6 +136,7 @@ export class Replay {
       const step = command.kind === 'TransactionInfo' ? command.step : null;
       const isReplayable =
         step === TRANSACTION.begin || (key === this.#lastTransaction && step !== TRANSACTION.commit);
+      this.#hasHadBranches ||= command.transactionId?.kind === 'XaTransactionId';
       if (key === null || !isReplayable) this.#branches = 'over';
       this.#lastTransaction = key;
     }

@@ -217,6 +217,18 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
     },
   );
 
+  test('a client that acknowledges each message by itself does not lose the repeat that it answers between END and ROLLBACK', async () => {
+    const { pair, client, receives, lengths } = await withOrder();
+    await client.work(X, { receives, sends: REPLY });
+    await interrupt(pair);
+    await client.failOver(pair);
+    await pair.run(2_000);
+    client.acknowledge(null, client.messages[0], { ackType: ACK.individual, first: null });
+    expect([await client.ask(X, 'rollback'), lengths().orders]).toEqual(['ok', 1]);
+    await client.work(Y, { receives: client.messages, sends: REPLY });
+    expect([await client.ask(Y, 'commit'), lengths()]).toEqual(['ok', { orders: 0, replies: 1 }]);
+  });
+
   test('a joined branch is refused, although one connection replays all its own work', async () => {
     const { pair, client, lengths } = await withOrder();
     await client.work(X, { sends: REPLY });
@@ -252,6 +264,19 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
       'ok',
     ]);
   });
+});
+
+test('beside replayed branches, a consumer that has acknowledged a new message outside of them can do so with a repeat', async () => {
+  const { pair, client, lengths } = await withOrder();
+  await client.work(X, { sends: REPLY });
+  await client.failOver(pair);
+  await pair.fill('orders', 'new');
+  await pair.run(2_000);
+  expect(client.texts).toEqual(['order*', 'new']);
+  for (const message of client.messages.toReversed())
+    client.acknowledge(null, message, { ackType: ACK.individual, first: null });
+  await pair.run(1_000);
+  expect(lengths().orders).toBe(0);
 });
 
 test('a later join does not revive a branch whose connection was lost', async () => {
