@@ -35,6 +35,8 @@ export class XaResource implements BranchMember {
   readonly #create: (session: ClientSession) => ClientTransaction;
   readonly #branches = new Set<OpenBranch>();
   readonly #numbers = new CommandNumbers<OpenBranch>();
+  /** The branches of other connections that have failed because this one has joined them during its replay. */
+  readonly #failedJoins = new Set<string>();
 
   constructor(host: OpenWireHost, create: (session: ClientSession) => ClientTransaction) {
     this.client = host.client;
@@ -135,6 +137,7 @@ export class XaResource implements BranchMember {
         ? FAILURES.interrupted
         : null) ??
       this.#whyNoMore();
+    if (!isNew && replay.branches === 'replaying') this.#failedJoins.add(xid);
     if (failure !== null) return open.fail(xid, failure);
     this.#storeDirectDeliveries();
     const branch = open.associate(xid, this, () => this.#create(new ClientSession(context.clock)));
@@ -153,7 +156,9 @@ export class XaResource implements BranchMember {
     }
     if (!this.#hasEnded(xid)) open.fail(xid, FAILURES.interrupted);
     else if (replay.branches === 'over') return answer(info, XA_REFUSALS.isPrepared);
-    answer(info);
+    // A connection that only joins sends no PREPARE, so this is the only answer that can make it pause.
+    if (this.#failedJoins.delete(xid)) replay.afterBranches(() => answer(info));
+    else answer(info);
   }
 
   /** Returns null unless this connection works in the branch. */

@@ -264,6 +264,21 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
       'ok',
     ]);
   });
+
+  test('a busy connection that only joins branches makes one fail, and no more', async () => {
+    const pair = await upgraded(await AmqpPair.start());
+    const joiner = await XaClient.simulated(pair);
+    await interrupt(pair);
+    const first = await XaClient.simulated(pair);
+    await joiner.failOver(pair);
+    const answers = [];
+    for (const xid of [X, Y]) {
+      await first.work(xid, { sends: REPLY });
+      await joiner.work(xid, { sends: REPLY });
+      answers.push(await first.ask(xid, 'commit'));
+    }
+    expect(answers).toEqual([COMMFAIL, 'ok']);
+  });
 });
 
 test('beside replayed branches, a consumer that has acknowledged a new message outside of them can do so with a repeat', async () => {
