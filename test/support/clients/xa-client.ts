@@ -108,8 +108,17 @@ export class XaClient {
   }
 
   send(xid: string | null, to: string, text: string, fields: object = {}): void {
+    this.#send(this.#message(xid, to, text, fields), false, xid !== null);
+  }
+
+  /** As with `alwaysSyncSend`. */
+  sendAndWait(xid: string, to: string, text: string): Promise<XaAnswer> {
+    return this.#answerTo(this.#send(this.#message(xid, to, text, {}), true, true));
+  }
+
+  #message(xid: string | null, to: string, text: string, fields: object): Request {
     const producerId = { ...this.#consumerId, kind: 'ProducerId' } as const;
-    const message = {
+    return {
       kind: 'TextMessage',
       producerId,
       messageId: { kind: 'MessageId', producerId, sequence: this.#count + 1 },
@@ -119,8 +128,7 @@ export class XaClient {
       priority: 4,
       content: textContent(text),
       ...fields,
-    } as const;
-    this.#send(message, false, xid !== null);
+    };
   }
 
   acknowledge(xid: string | null, { messageId }: OpenWireMessage, fields: object = {}): void {

@@ -201,7 +201,11 @@ export class Session {
       else answer(message, refused);
     };
     if (transaction === 'repeated') return done(null);
-    if (transaction instanceof Refusal) return done(transaction);
+    if (transaction instanceof Refusal) {
+      // Its program would roll back and try again at once, and that too would count as a replay.
+      const waits = responseRequired && message.transactionId?.kind === 'XaTransactionId';
+      return waits ? this.#host.replay.afterBranches(() => done(transaction)) : done(transaction);
+    }
     if (transaction !== null) return done(transaction.send(this.#admit(message, sentAt)));
     const needed = Math.max(amqp.credit, WINDOW_MIN, WINDOW_FACTOR * this.sends.length);
     const ids = isBridge ? WINDOW_MAX : Math.min(needed, WINDOW_MAX);

@@ -265,6 +265,19 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
     ]);
   });
 
+  test('a sender that waits for each send loses only its first branch', async () => {
+    const { pair, client } = await withOrder();
+    await interrupt(pair);
+    await client.failOver(pair);
+    const areSent = [];
+    for (const xid of [X, Y]) {
+      client.begin(xid);
+      areSent.push((await client.sendAndWait(xid, 'replies', 'reply')) === 'ok');
+      for (const step of ['end', 'rollback'] as const) await client.ask(xid, step);
+    }
+    expect(areSent).toEqual([false, true]);
+  });
+
   test('a busy connection that only joins branches makes one fail, and no more', async () => {
     const pair = await upgraded(await AmqpPair.start());
     const joiner = await XaClient.simulated(pair);
@@ -279,6 +292,13 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
     }
     expect(answers).toEqual([COMMFAIL, 'ok']);
   });
+});
+
+test('a producer that has been idle since it has reconnected commits its first branch', async () => {
+  const { pair, client } = await withOrder();
+  await client.failOver(pair);
+  await pair.run(1_000);
+  expect(await client.prepare(X, { sends: REPLY })).toBe('ok');
 });
 
 test('beside replayed branches, a consumer that has acknowledged a new message outside of them can do so with a repeat', async () => {
