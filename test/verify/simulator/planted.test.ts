@@ -26,6 +26,9 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   groupReversed: 'a message group keeps its order',
   quietGroupWaits: 'no message group starves',
   sentBeforeCommit: 'a transaction is all or nothing',
+  locksForgotten: 'a transaction is all or nothing',
+  lostAcknowledgementUnnoticed: 'a transaction is all or nothing',
+  joinNotStored: 'a transaction is all or nothing',
   temporaryQueueForgotten: 'replies to a temporary queue arrive',
   prefetchedCounted: 'no message becomes a dead letter without its own failures',
   takeoverCounted: 'no message becomes a dead letter without its own failures',
@@ -59,7 +62,7 @@ const SHORT: readonly PlantName[] = [
     'startsOnlyOnce',
     'givesUpTooSoon',
     'skipsFailedEntry',
-    'locksForgotten',
+    'preparedBeforeCommit',
   ],
 ];
 
