@@ -28,7 +28,7 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   sentBeforeCommit: 'a transaction is all or nothing',
   locksForgotten: 'a transaction is all or nothing',
   lostAcknowledgementUnnoticed: 'a transaction is all or nothing',
-  joinNotStored: 'a transaction is all or nothing',
+  joinNotStored: 'no accepted AMQP message is lost',
   temporaryQueueForgotten: 'replies to a temporary queue arrive',
   prefetchedCounted: 'no message becomes a dead letter without its own failures',
   takeoverCounted: 'no message becomes a dead letter without its own failures',

@@ -6,8 +6,8 @@ import { TRANSACTION, xidFrom, xidText, type XaTransactionId } from '../../../co
 import type { JmsDeps } from './failover-connection.ts';
 import { IN_DOUBT, OpenWireConnection, type Request } from './openwire-connection.ts';
 
-const PARTS = { onePhase: 0.15, joins: 0.2, recovers: 0.2, rollsBack: 0.15, pausesReplay: 0.4 } as const;
-/** A branch stays prepared for up to this long, so that faults meet it. */
+const PARTS = { onePhase: 0.15, joins: 0.4, recovers: 0.2, rollsBack: 0.15, pausesReplay: 0.4 } as const;
+/** A branch stays joined or prepared for up to this long, so that faults meet it. */
 const DECISION_MS_MAX = 600;
 /** Of the commands of branches that a connection has not ended itself. */
 const REPLAYED_MAX = 40;
@@ -36,7 +36,7 @@ export class XaManager {
 
   /** Ends the session's work, and then the branch. `joined`: returns a further send for the second connection, if it has one. */
   finish(id: XaTransactionId, joined: (connection: OpenWireConnection) => Request | null, done: Done): void {
-    const { random } = this.#deps;
+    const { clock, random } = this.#deps;
     const finished: Done = (isCommitted, refusal) => {
       this.#mayStore = isCommitted || (this.#mayStore && refusal?.includes('LS_XA_FORMAT') !== true);
       done(isCommitted, refusal);
@@ -56,7 +56,7 @@ export class XaManager {
       const send = this.#mayStore && random.chance(PARTS.joins) ? joined(this.second) : null;
       if (send === null) return complete();
       for (const command of [step(id, 'begin'), send]) this.second.track(this.second.numbered(command));
-      this.#ask(this.second, id, 'end', complete);
+      this.#ask(this.second, id, 'end', () => clock.after(random.unit() * DECISION_MS_MAX, complete));
     });
   }
 
