@@ -79,7 +79,6 @@ async function move(path: string, flags: MoveFlags): Promise<void> {
     sentences.push(
       `The counts agree, and nothing stays behind in ${file.queues === undefined ? 'queues or subscriptions' : 'the chosen queues'}.`,
     );
-  if (!isBack) console.error('note: retained MQTT messages do not move. If you have any, publish them again');
   console.log(sentences.join(' '));
   if (!isComplete) throw new MoveError('LS_MOVE_LEFT', moveErrors.LS_MOVE_LEFT(isDryRun));
 }
