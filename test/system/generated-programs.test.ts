@@ -1,13 +1,13 @@
 /**
  * Generated JMS programs with ActiveMQ's own client, and STOMP conversations. Some are compared with ActiveMQ and with the last release,
- * and the others work through a fault. Each pair has the settings that its release gives a new one.
+ * and the others work through a fault. Both kinds also have programs with XA. Each pair has the settings that its release gives a new one.
  * `PROGRAMS=17-17` runs only these seeds, and `RELEASE=<commit>` takes the servers of that release.
  *
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
 import { otherServer, SERVERS } from '../../src/base/index.ts';
-import { compareConversation, compareProgram } from '../support/jms-programs/comparison.ts';
+import { compareConversation, compareProgram, compareXaProgram } from '../support/jms-programs/comparison.ts';
 import { Driver } from '../support/jms-programs/driver.ts';
 import { faultProgram, type Fault } from '../support/jms-programs/fault-program.ts';
 import { programText } from '../support/jms-programs/program.ts';
@@ -25,6 +25,9 @@ function seedsUpTo(count: number): number[] {
   const [first = 1, last = count] = PROGRAMS?.split('-').map(Number) ?? [];
   return Array.from({ length: last - first + 1 }, (_, n) => first + n);
 }
+
+/** No release has XA yet. */
+const xaSeedsUpTo = (count: number): number[] => (RELEASE === undefined ? seedsUpTo(count) : []);
 
 /** `main`: the program of a release; null for this checkout. */
 async function newPair(main: string | null) {
@@ -51,9 +54,10 @@ async function lastRelease(): Promise<NewPair | null> {
 }
 
 const KINDS = {
-  openwire: { compare: compareProgram, atATime: COMPARED_AT_A_TIME },
-  stomp: { compare: compareConversation, atATime: ROUND },
-};
+  openwire: { compare: compareProgram, listener: 'openwire', atATime: COMPARED_AT_A_TIME },
+  stomp: { compare: compareConversation, listener: 'stomp', atATime: ROUND },
+  xa: { compare: compareXaProgram, listener: 'openwire', atATime: COMPARED_AT_A_TIME },
+} as const;
 
 /** `listed`: the seeds that have met each known difference. */
 async function compareAll(
@@ -62,7 +66,8 @@ async function compareAll(
   kind: keyof typeof KINDS,
   seeds: number[],
 ) {
-  const portOf = ({ portsOf, active }: NewPair): number => portsOf(kind)[SERVERS.indexOf(active)];
+  const portOf = ({ portsOf, active }: NewPair): number =>
+    portsOf(KINDS[kind].listener)[SERVERS.indexOf(active)];
   const ports = { ours: portOf(ours), release: release && portOf(release) };
   const failures: string[] = [];
   const listed: Record<string, number[]> = {};
@@ -78,16 +83,18 @@ async function compareAll(
   };
   await Promise.all(Array.from({ length: KINDS[kind].atATime }, work));
   console.log(`compared over ${kind}: ${JSON.stringify({ ...totals, ...listed })}`);
-  if (failures.length === 0) expect(totals.messages).toBeGreaterThan(0);
+  if (failures.length === 0 && totals.seeds > 0) expect(totals.messages).toBeGreaterThan(0);
   return { failures, listed };
 }
 
-async function runRound({ driver, ours }: Setting, fault: Fault, seeds: number[]): Promise<string[]> {
+type Seed = Readonly<{ seed: number; hasXa: boolean }>;
+
+async function runRound({ driver, ours }: Setting, fault: Fault, seeds: Seed[]): Promise<string[]> {
   const [pair, ports] = [ours.pair, ours.portsOf('openwire')];
   const { active } = await pair.waitUntilProtected();
-  const runs = seeds.map((seed) => {
-    const { terms, steps } = faultProgram(seed, fault);
-    return { seed, terms, steps, ...driver.run(steps, ports, terms) };
+  const runs = seeds.map(({ seed, hasXa }) => {
+    const { terms, steps } = faultProgram(seed, fault, hasXa);
+    return { title: `${hasXa ? 'XA ' : ''}seed ${seed}`, terms, steps, ...driver.run(steps, ports, terms) };
   });
   await Promise.all(runs.map(({ atFault }) => atFault));
   if (fault === 'switchover') expect((await pair.run('switchover', active)).code).toBe(0);
@@ -96,19 +103,23 @@ async function runRound({ driver, ours }: Setting, fault: Fault, seeds: number[]
     await pair.waitForState(otherServer(active), 'STANDALONE');
     pair.start(active);
   }
-  const failures = runs.map(async ({ seed, terms, steps, faultIsOver, ended }) => {
+  const failures = runs.map(async ({ title, terms, steps, faultIsOver, ended }) => {
     faultIsOver();
     const broken = (await ended).map(({ fields }) => `\n  ${JSON.stringify(fields)}`).join('');
-    return broken ? [`seed ${seed}: ${fault} ${JSON.stringify(terms)}${broken}\n${programText(steps)}`] : [];
+    return broken ? [`${title}: ${fault} ${JSON.stringify(terms)}${broken}\n${programText(steps)}`] : [];
   });
   return (await Promise.all(failures)).flat();
 }
 
-async function runWithFaults(setting: Setting, seeds: number[]): Promise<string[]> {
+async function runWithFaults(setting: Setting, plain: number[], xa: number[]): Promise<string[]> {
+  const seeds = [
+    ...plain.map((seed) => ({ seed, hasXa: false })),
+    ...xa.map((seed) => ({ seed, hasXa: true })),
+  ];
   const failures: string[] = [];
   const left = FAULTS.map((fault) => ({
     fault,
-    seeds: seeds.filter((seed) => FAULTS[seed % FAULTS.length] === fault),
+    seeds: seeds.filter(({ seed }) => FAULTS[seed % FAULTS.length] === fault),
   }));
   while (left.some(({ seeds }) => seeds.length > 0))
     for (const { fault, seeds } of left)
@@ -126,10 +137,12 @@ test('programs observe the same as with ActiveMQ and the last release, and keep 
   const programs = await compareAll(setting, release, 'openwire', seedsUpTo(20));
   const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(20));
   await release?.pair.end();
+  const xa = await compareAll(setting, null, 'xa', xaSeedsUpTo(8));
   expectNone([
     ...programs.failures,
     ...conversations.failures,
-    ...(await runWithFaults(setting, seedsUpTo(18))),
+    ...xa.failures,
+    ...(await runWithFaults(setting, seedsUpTo(18), xaSeedsUpTo(12))),
   ]);
 });
 
@@ -150,5 +163,13 @@ test(
 );
 
 test('300 programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
-  expectNone(await runWithFaults(await start(), seedsUpTo(300)));
+  expectNone(await runWithFaults(await start(), seedsUpTo(300), []));
+});
+
+test('60 XA programs observe the same as with ActiveMQ', { tags: ['long'] }, async () => {
+  expectNone((await compareAll(await start(), null, 'xa', xaSeedsUpTo(60))).failures);
+});
+
+test('120 XA programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
+  expectNone(await runWithFaults(await start(), [], xaSeedsUpTo(120)));
 });

@@ -4,6 +4,7 @@ import java.util.concurrent.locks.LockSupport;
 import javax.jms.*;
 import javax.jms.Message;
 import javax.jms.Queue;
+import javax.transaction.xa.*;
 import org.apache.activemq.*;
 import org.apache.activemq.command.*;
 import org.apache.activemq.transport.DefaultTransportListener;
@@ -70,6 +71,8 @@ class ComparedProgram extends Program {
         received.put(name, new ArrayList<>());
         if (step.has("fails")) listen(session, step);
       }
+      case "adapt" -> adapt(step);
+      case "xa" -> report("call=" + step.get("call"), "branch=" + step.get("state"), "answer=" + answerTo(step, ((XASession) session).getXAResource()));
       case "receive" -> receive(step);
       case "acknowledge" -> {
         List<Message> messages = received.get(name);
@@ -108,6 +111,7 @@ class ComparedProgram extends Program {
       case "work" -> Thread.sleep(9 * silenceMs() / 4);
       case "close" -> {
         if (consumers.containsKey(name)) consumers.get(name).close();
+        else if (adapters.containsKey(name)) adapters.remove(name).stop();
         else if (session != null) session.close();
         else connections.remove(name).close();
       }
@@ -252,6 +256,58 @@ class ComparedProgram extends Program {
         observations.add(new String[] {"exception=" + failure.getClass().getName(), "text=" + failure.getMessage()});
       }
     });
+  }
+
+  /** The adapter fails `fails` times on every third message. */
+  void adapt(Driver.Step step) throws Exception {
+    var observations = new LinkedBlockingQueue<String[]>();
+    var attempts = new ConcurrentHashMap<String, Integer>();
+    heard.put(step.name(), observations);
+    adapters.put(step.name(), new Adapter(this, step, new Adapter.Bean() {
+      public boolean accepts(Message message) throws JMSException {
+        observations.add(describe(step.name(), message));
+        return message.getIntProperty("n") % 3 != 0 || attempts.merge(nameOf(message), 1, Integer::sum) > step.number("fails", 0);
+      }
+
+      public Message passedOn(Session session, Message message) throws JMSException {
+        Message reply = FaultProgram.message(session, "re-" + nameOf(message), 1);
+        reply.setIntProperty("n", message.getIntProperty("n"));
+        sent.put(nameOf(reply), reply);
+        return reply;
+      }
+    }));
+  }
+
+  /** Makes one call for the branch that the step names. A number is the code of an XAException. */
+  String answerTo(Driver.Step step, XAResource resource) {
+    Xid xid = XaTransactions.xidOf(job, step.name());
+    try {
+      switch (step.get("call")) {
+        case "start" -> resource.start(xid, XAResource.TMNOFLAGS);
+        case "join" -> resource.start(xid, XAResource.TMJOIN);
+        case "resume" -> resource.start(xid, XAResource.TMRESUME);
+        case "end" -> resource.end(xid, XAResource.TMSUCCESS);
+        case "suspend" -> resource.end(xid, XAResource.TMSUSPEND);
+        case "fail" -> resource.end(xid, XAResource.TMFAIL);
+        case "commitOnePhase" -> resource.commit(xid, true);
+        case "commit" -> resource.commit(xid, false);
+        case "rollback" -> resource.rollback(xid);
+        case "forget" -> resource.forget(xid);
+        case "prepare" -> {
+          if (resource.prepare(xid) == XAResource.XA_RDONLY) return "read-only";
+        }
+        case "recover" -> {
+          return XaTransactions.recover(resource, job).toString();
+        }
+        case "isSameRM" -> {
+          return "" + resource.isSameRM(((XASession) sessions.get(step.get("as"))).getXAResource());
+        }
+        default -> throw new Error(step.get("call"));
+      }
+      return "ok";
+    } catch (XAException failure) {
+      return "" + failure.errorCode;
+    }
   }
 
   /** `expect`: how many the other broker has delivered here. */

@@ -40,8 +40,26 @@ class FaultProgram extends Program {
         ends.putIfAbsent(step.get("from"), new CountDownLatch(1));
         consumers.add(work(step, () -> consume(session, first, step)));
       }
+      case "adapt" -> {
+        // The adapter connects later, and the queue of a virtual topic collects from its first use on.
+        try (Direct direct = new Direct("")) {
+          direct.session.createConsumer(destination(step.get("from")), "false");
+        }
+        var round = new AtomicInteger();
+        ends.putIfAbsent(step.get("from"), new CountDownLatch(1));
+        adapters.put(step.name(), new Adapter(this, step, message -> {
+          note(step.get("from"), message);
+          return !isDue(step, "failEvery", round.incrementAndGet()) || message.getJMSRedelivered();
+        }));
+      }
       case "stop" -> stop();
       case "check" -> check(step);
+      case "recover" -> {
+        try (Direct direct = new Direct("")) {
+          var resource = ((ActiveMQSession) direct.session).getTransactionContext();
+          for (String branch : XaTransactions.recover(resource, job)) report("staysPrepared=" + branch);
+        }
+      }
       default -> throw new Error(step.verb());
     }
   }
@@ -50,7 +68,7 @@ class FaultProgram extends Program {
     return Driver.spawn(() -> {
       try {
         work.run();
-      } catch (Exception failure) {
+      } catch (Exception | AssertionError failure) {
         report("failed=" + step.name() + ": " + failure);
       }
     });
@@ -59,26 +77,29 @@ class FaultProgram extends Program {
   void produce(Session session, Driver.Step step) throws Exception {
     Destination to = destination(step.get("to"));
     MessageProducer producer = session.createProducer(to);
+    var transactions = Transactions.of(this, session, step);
     for (int round = 1, count = 0, successes = 0, failures = 0; successes < SUCCESSES; round++) {
       boolean isOver = network.isOver, rollsBack = session.getTransacted() && isDue(step, "rollbackEvery", round);
       var names = new ArrayList<String>();
       var outcome = Ledger.Outcome.NOT_SENT;
       try {
+        transactions.begin();
         for (int n = 0; n < step.number("batch", 1); n++) {
           names.add("<" + step.name() + "-" + ++count + ">");
           int priority = step.has("priorities") ? count * 7 % 9 + 1 : 4;
-          producer.send(message(session, names.get(n), step.number("size", 1)), DeliveryMode.PERSISTENT, priority, 0);
+          transactions.send(producer, message(session, names.get(n), step.number("size", 1)), priority);
         }
-        if (rollsBack) session.rollback();
+        if (rollsBack) transactions.rollback();
         else {
           outcome = Ledger.Outcome.IN_DOUBT;
-          if (session.getTransacted()) session.commit();
+          if (session.getTransacted()) transactions.commit();
           outcome = step.has("async") ? Ledger.Outcome.NOT_AWAITED : Ledger.Outcome.CONFIRMED;
           if (isOver) successes++;
         }
       } catch (JMSException failure) {
         if (!session.getTransacted() || (isOver && ++failures > FAILURES_MAX)) throw failure;
-        session.rollback();
+        if (failure instanceof XaTransactions.RolledBack) outcome = Ledger.Outcome.NOT_SENT;
+        transactions.rollback();
       }
       ledger.sent(step.get("to"), names, outcome);
       if (isDue(step, "reopenEvery", round)) {
@@ -103,25 +124,27 @@ class FaultProgram extends Program {
   void consume(Session session, MessageConsumer consumer, Driver.Step step) throws Exception {
     String place = step.get("from");
     MessageProducer out = session.getTransacted() ? session.createProducer(destination(step.get("out"))) : null;
+    var transactions = Transactions.of(this, session, step);
     var batch = new ArrayList<Message>();
     for (int round = 1; !isStopping || !batch.isEmpty(); ) {
+      transactions.begin();
       Message message = isStopping ? null : consumer.receive(100);
       if (message != null) {
-        ledger.seen(place, message);
-        if (nameOf(message).equals(END)) ends.get(place).countDown();
+        note(place, message);
         batch.add(message);
       }
+      if (batch.isEmpty()) transactions.endEmpty();
       if (batch.isEmpty() || (message != null && batch.size() < step.number("batch", 1))) continue;
       boolean fails = isDue(step, "failEvery", round) && !batch.get(0).getJMSRedelivered();
       try {
-        if (out != null) for (Message one : batch) out.send(message(session, nameOf(one), 1));
-        if (out != null && fails) session.rollback();
-        else if (out != null) session.commit();
+        if (out != null) for (Message one : batch) transactions.send(out, message(session, nameOf(one), 1), Message.DEFAULT_PRIORITY);
+        if (out != null && fails) transactions.rollback();
+        else if (out != null) transactions.commit();
         else if (fails) session.recover();
         else for (Message one : batch) one.acknowledge();
       } catch (JMSException failure) {
         if (out == null) throw failure;
-        session.rollback();
+        transactions.rollback();
       }
       batch.clear();
       if (isDue(step, "reopenEvery", round++)) {
@@ -129,6 +152,11 @@ class FaultProgram extends Program {
         consumer = consumer(session, step);
       }
     }
+  }
+
+  void note(String place, Message message) throws JMSException {
+    ledger.seen(place, message);
+    if (nameOf(message).equals(END)) ends.get(place).countDown();
   }
 
   /** Waits for the producers, and then until the consumers have come to a last message. */
@@ -142,6 +170,7 @@ class FaultProgram extends Program {
       if (!comesToEnd(end.getKey(), end.getValue())) report("starves=" + end.getKey());
     isStopping = true;
     join(consumers);
+    for (Adapter adapter : adapters.values()) adapter.stop();
     for (Connection connection : connections.values()) connection.close();
     network.listener.close();
   }
@@ -189,7 +218,7 @@ class FaultProgram extends Program {
     final Session session;
 
     Direct(String clientId) throws JMSException {
-      connection = open(addressesOf(terms.get("ports")), "jms.checkForDuplicates=false", clientId);
+      connection = open(addressesOf(terms.get("ports")), "jms.checkForDuplicates=false", clientId, false);
       session = session(connection, "auto");
     }
 

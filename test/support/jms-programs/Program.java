@@ -16,6 +16,7 @@ abstract class Program {
   final String job;
   final Map<String, ActiveMQConnection> connections = new LinkedHashMap<>();
   final Map<String, Session> sessions = new HashMap<>();
+  final Map<String, Adapter> adapters = new HashMap<>();
   final Map<String, Destination> temporaries = new ConcurrentHashMap<>();
   volatile int stepNumber;
   /** No further step is performed. */
@@ -47,6 +48,7 @@ abstract class Program {
       stepNumber++;
     }
     hasEnded = true;
+    for (Adapter adapter : adapters.values()) Driver.spawn(adapter::stop).join(PATIENCE_MS);
     for (Connection connection : connections.values()) Driver.spawn(connection::close).join(PATIENCE_MS);
     System.out.println(job + "\tend");
   }
@@ -63,14 +65,14 @@ abstract class Program {
   }
 
   void connect(Driver.Step step) throws Exception {
-    ActiveMQConnection connection = open(addresses(step), step.get("options"), step.name());
+    ActiveMQConnection connection = open(addresses(step), step.get("options"), step.name(), step.has("xa"));
     connection.setExceptionListener(failure -> report("exceptionListener=" + failure.getMessage()));
     connections.put(step.name(), connection);
   }
 
-  ActiveMQConnection open(String addresses, String options, String clientId) throws JMSException {
-    String url = "failover:(" + addresses + ")?maxReconnectDelay=100&" + options;
-    var factory = new ActiveMQConnectionFactory(url);
+  ActiveMQConnection open(String addresses, String options, String clientId, boolean isXa) throws JMSException {
+    String url = urlOf(addresses, options);
+    var factory = isXa ? new ActiveMQXAConnectionFactory(url) : new ActiveMQConnectionFactory(url);
     factory.setTrustedPackages(List.of("java"));
     var connection = (ActiveMQConnection) factory.createConnection();
     connection.setClientID(job + clientId);
@@ -78,12 +80,21 @@ abstract class Program {
     return connection;
   }
 
+  static String urlOf(String addresses, String options) {
+    return "failover:(" + addresses + ")?maxReconnectDelay=100&" + options;
+  }
+
   static String addressesOf(String ports) {
     return Arrays.stream(ports.split(",")).map(port -> "tcp://127.0.0.1:" + port).collect(Collectors.joining(","));
   }
 
   static Session session(Connection connection, String mode) throws JMSException {
+    if (mode.equals("xa")) return ((XAConnection) connection).createXASession();
     return connection.createSession(mode.equals("transacted"), MODES.indexOf(mode));
+  }
+
+  XASession xaSession(String connection) throws JMSException {
+    return (XASession) session(connections.get(connection), "xa");
   }
 
   Destination destination(String name) {

@@ -4,6 +4,7 @@ import type { Driver, Observation } from './driver.ts';
 import { ACTIVE_MQ, RELEASE, verdictOf, type Verdict } from './judges.ts';
 import { programText, type Options, type Step } from './program.ts';
 import { stompConversation } from './stomp-conversation.ts';
+import { xaProgram } from './xa-program.ts';
 
 /** The waits for a message that does not come. A difference counts only if it stays with longer ones. */
 const QUIET_MS = [240, 720, 1_800];
@@ -57,8 +58,19 @@ async function runAll(driver: Driver, program: readonly Step[], ports: Ports, qu
   return judged(program, { activeMq, release, ours });
 }
 
-export async function compareProgram(driver: Driver, seed: number, ports: Ports): Promise<Comparison> {
-  const program = comparedProgram(seed);
+export const compareProgram = (driver: Driver, seed: number, ports: Ports): Promise<Comparison> =>
+  compareSteps(driver, `seed ${seed}`, comparedProgram(seed), ports);
+
+/** The last release has no XA. */
+export const compareXaProgram = (driver: Driver, seed: number, { ours }: Ports): Promise<Comparison> =>
+  compareSteps(driver, `XA seed ${seed}`, xaProgram(seed), { ours, release: null });
+
+async function compareSteps(
+  driver: Driver,
+  title: string,
+  program: readonly Step[],
+  ports: Ports,
+): Promise<Comparison> {
   let found: Extract<Verdict, { type: 'different' }> | undefined;
   let repeats = 0;
   for (const quiet of QUIET_MS) {
@@ -72,7 +84,7 @@ export async function compareProgram(driver: Driver, seed: number, ports: Ports)
     found = difference;
   }
   return {
-    failure: `seed ${seed}: ${found?.text}\n${programText(program)}`,
+    failure: `${title}: ${found?.text}\n${programText(program)}`,
     listed: [],
     messages: 0,
     repeats,

@@ -256,6 +256,37 @@ export const DIFFERENCES: readonly Difference[] = [
     explains: ({ field, lockstep }) => field === 'heartBeats' && lockstep[field] === 'after a silence',
   },
   {
+    kind: 'silent',
+    what: 'A repeated [XA](../clients/xa.md) commit succeeds, and so does the rollback of an unknown branch. The prepare of an unknown branch gets `XA_RBCOMMFAIL`',
+    why: 'The client repeats a commit after a failover, and redelivers its messages only if the rollback succeeds. ActiveMQ answers with `XAER_NOTA` or `XAER_RMFAIL`',
+    explains: ({ field, activeMq, lockstep: { call, branch, answer } }) =>
+      field === 'answer' &&
+      (call === 'prepare'
+        ? branch === 'unknown' && answer === '101'
+        : activeMq[field] === '-4' && answer === 'ok' && (call === 'rollback' || branch === 'committed')),
+  },
+  {
+    kind: 'silent',
+    what: 'An XA branch that a failover or a lost connection interrupts before its prepare is rolled back. Any connection can prepare a branch',
+    why: 'The client does not send its acknowledgements again. ActiveMQ commits the rest, so that a reply is sent and its order comes again',
+  },
+  {
+    kind: 'silent',
+    what: 'If an XA branch is rolled back after its connection has ended, its messages return with the property `redeliveryDelay`',
+    why: 'No failure is counted, because the program may only have been stopped. ActiveMQ can make them dead letters',
+    stalls: (steps) => steps.at(-1)?.options['wasOrphaned'] === true,
+    explains: ({ field, lockstep, earlier }) =>
+      field === 'redeliveryDelay' &&
+      field in lockstep &&
+      earlier.some(({ call }) => call === 'prepare') &&
+      earlier.some(({ message }) => message === lockstep['message']),
+  },
+  {
+    kind: 'refused',
+    what: '`forget` for an XA branch that is prepared',
+    why: 'It is only for [a branch that an operator has decided](../clients/xa.md#decide-a-branch). ActiveMQ rolls the branch back',
+  },
+  {
     kind: 'refused',
     what: 'an unknown value of the STOMP header `ack`',
     why: 'ActiveMQ takes it for `auto`, so a typing error loses messages. Write `client` or `client-individual`',

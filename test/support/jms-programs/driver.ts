@@ -12,10 +12,13 @@ import { scratchDirectory } from '../scratch-directory.ts';
 import { stepText, type Options, type Step } from './program.ts';
 
 const JARS = [
-  ...['client', 'broker', 'kahadb-store', 'protobuf', 'openwire-legacy', 'stomp'].map(
+  ...['client', 'broker', 'kahadb-store', 'protobuf', 'openwire-legacy', 'stomp', 'ra'].map(
     (part) => `activemq-${part}`,
   ),
-  ...['geronimo-jms_1.1_spec', 'geronimo-j2ee-management-1.1-spec', 'hawtbuf', 'slf4j-api', 'slf4j-nop'],
+  ...['jms_1.1_spec', 'j2ee-management-1.1-spec', 'j2ee-connector-1.5-spec', 'jta-1.2-spec'].map(
+    (part) => `geronimo-${part}`,
+  ),
+  ...['hawtbuf', 'slf4j-api', 'slf4j-nop'],
 ].map((name) => `/usr/share/java/${name}.jar`);
 const JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
 

@@ -1,6 +1,6 @@
 /** Generates a program whose producers and consumers work through a fault. FaultProgram.java runs it, and Ledger.java judges. */
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
-import { clientOptions, MODES, query, sometimes, type Options, type Step } from './program.ts';
+import { adapterQuery, clientOptions, MODES, query, sometimes, type Options, type Step } from './program.ts';
 
 export type Fault = 'cut' | 'switchover' | 'kill';
 
@@ -13,8 +13,12 @@ const ROUTES = [
   { to: 'topic://@.t', sources: ['topic://@.t'] },
 ] as const;
 
-/** `terms`: see FaultyNetwork.java. */
-export function faultProgram(seed: number, fault: Fault): Readonly<{ terms: Options; steps: Step[] }> {
+/** `terms`: see FaultyNetwork.java. `hasXa`: all its transactions are branches, with the options of XaTransactions.java. */
+export function faultProgram(
+  seed: number,
+  fault: Fault,
+  hasXa: boolean,
+): Readonly<{ terms: Options; steps: Step[] }> {
   const random = new SimRandom(seed);
   const steps: Step[] = [];
   const add = (verb: string, name: string, options: Options = {}) => void steps.push({ verb, name, options });
@@ -24,22 +28,48 @@ export function faultProgram(seed: number, fault: Fault): Readonly<{ terms: Opti
   const policy = sources[0].startsWith('topic') ? { 'jms.redeliveryPolicy.maximumRedeliveries': -1 } : {};
   const connections = (random.chance(0.5) ? ['c1'] : ['c1', 'c2']).map((name) => {
     const options = { ...clientOptions(random), ...policy };
-    add('connect', name, { options: query(options) });
+    add('connect', name, { options: query(options), xa: hasXa });
     return { name, options };
   });
   const sessionOn = ({ name: on }: Readonly<{ name: string }>, mode: string): string => {
     const name = `s${steps.length}`;
-    add('session', name, { on, mode });
+    add('session', name, { on, mode: hasXa ? 'xa' : mode });
     return name;
+  };
+
+  const manager = (): Options => {
+    if (!hasXa) return {};
+    const phases = random.oneOf([1, 2, 2]);
+    return {
+      phases,
+      suspends: random.chance(0.3),
+      joins: sometimes(random, 0.3, connections)?.name,
+      recovers: sometimes(random, phases === 2 ? 0.3 : 0, connections)?.name,
+      late: phases === 2 && random.chance(0.5),
+    };
   };
 
   const checks = sources.map((from, n): Step => {
     const durable = from.startsWith('topic') ? 'all' : undefined;
     const connection = random.oneOf(connections);
-    const mode = random.oneOf([...MODES, 'transacted', 'transacted', 'none']);
+    const mode = hasXa ? 'transacted' : random.oneOf([...MODES, 'transacted', 'transacted', 'none']);
+    const hasAdapter = hasXa && !durable && random.chance(0.5);
     const out = mode === 'transacted' ? `queue://@.out${n}` : undefined;
     if (mode === 'none') add('idle', 'reader', { on: sessionOn(connection, 'client'), from, durable });
-    for (let left = mode === 'none' ? 0 : durable ? 1 : 1 + random.below(2); left > 0; left -= 1)
+    if (hasAdapter)
+      add('adapt', `k${steps.length}`, {
+        options: adapterQuery(connection.options),
+        from,
+        out,
+        sessions: random.oneOf([1, 3, 10]),
+        failEvery: maybe(3, 7),
+        ...manager(),
+      });
+    for (
+      let left = mode === 'none' || hasAdapter ? 0 : durable ? 1 : 1 + random.below(2);
+      left > 0;
+      left -= 1
+    )
       add('consume', `k${steps.length}`, {
         on: sessionOn(connection, mode),
         from,
@@ -49,15 +79,18 @@ export function faultProgram(seed: number, fault: Fault): Readonly<{ terms: Opti
         batch: connection.options['jms.nonBlockingRedelivery'] ? undefined : maybe(2, 5),
         failEvery: mode === 'transacted' || mode === 'client' ? maybe(3, 7) : undefined,
         reopenEvery: maybe(1, 4),
+        ...manager(),
       });
-    const dead = durable ? undefined : from.replace('//', '//DLQ.');
+    // If the client never gives up, a dead letter of a branch counts as lost.
+    const neverGivesUp = hasXa && connection.options['jms.redeliveryPolicy.maximumRedeliveries'] === -1;
+    const dead = durable || neverGivesUp ? undefined : from.replace('//', '//DLQ.');
     return { verb: 'check', name: connection.name, options: { to, from, durable, out, dead } };
   });
 
   for (let n = 1 + random.below(2); n > 0; n -= 1) {
     const connection = random.oneOf(connections);
     const { 'jms.useAsyncSend': isAsync, 'jms.alwaysSyncSend': isSync } = connection.options;
-    const isTransacted = random.chance(0.4);
+    const isTransacted = hasXa || random.chance(0.4);
     const on = sessionOn(connection, isTransacted ? 'transacted' : 'auto');
     if (random.chance(0.3)) add('idle', 'reader', { on, from: 'queue://@.empty' });
     add('produce', `p${n}`, {
@@ -70,9 +103,11 @@ export function faultProgram(seed: number, fault: Fault): Readonly<{ terms: Opti
       priorities: random.chance(0.25),
       size: maybe(3_000, 30_000),
       pause: random.oneOf([5, 20]),
+      ...manager(),
     });
   }
   add('stop', 'all');
+  if (hasXa) add('recover', 'all');
 
   const kind = random.oneOf(
     { cut: ['cut', 'cut', 'halfCut'], switchover: ['none', 'none', 'hold'], kill: ['none', 'hold'] }[fault],

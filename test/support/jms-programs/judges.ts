@@ -57,6 +57,9 @@ const ALWAYS_SHOWN = [
   'missing',
   'interrupted',
   'sent',
+  'call',
+  'branch',
+  'failed',
 ];
 
 /** `keys`: the fields that matter. */

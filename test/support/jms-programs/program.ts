@@ -43,3 +43,7 @@ export function clientOptions(random: SimRandom) {
 }
 
 export type ClientOptions = ReturnType<typeof clientOptions>;
+
+/** The resource adapter gets no messages without a prefetch. */
+export const adapterQuery = (options: ClientOptions): string =>
+  query({ ...options, 'jms.prefetchPolicy.all': options['jms.prefetchPolicy.all'] || undefined });
