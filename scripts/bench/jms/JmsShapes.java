@@ -3,7 +3,10 @@ import java.util.concurrent.*;
 import java.util.concurrent.atomic.*;
 import javax.jms.*;
 import javax.jms.Queue;
+import javax.transaction.xa.XAResource;
 import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
+import org.apache.activemq.command.XATransactionId;
 
 /**
  * The ways in which JMS programs use a broker, with ActiveMQ's client and its defaults.
@@ -19,12 +22,14 @@ public class JmsShapes {
     static final List<Step> loops = new ArrayList<>();
     static final AtomicLong done = new AtomicLong();
     static ConnectionFactory factory;
+    static XAConnectionFactory xaFactory;
     static String name;
     static long supply;
     static volatile boolean running;
 
     public static void main(String[] args) throws Exception {
         factory = new ActiveMQConnectionFactory(args[0]);
+        xaFactory = new ActiveMQXAConnectionFactory(args[0]);
         Map<String, Step> shapes = new LinkedHashMap<>();
         shapes.put("send-1", () -> send(1, PERSISTENT, TEXT));
         shapes.put("send-16", () -> send(16, PERSISTENT, TEXT));
@@ -39,6 +44,8 @@ public class JmsShapes {
         shapes.put("non-persistent", () -> send(1, NON_PERSISTENT, TEXT));
         shapes.put("topic-to-10", JmsShapes::topic);
         shapes.put("1-MiB", () -> send(1, PERSISTENT, LARGE));
+        shapes.put("xa-1", () -> branches(1));
+        shapes.put("xa-16", () -> branches(16));
         for (Scanner input = new Scanner(System.in); input.hasNext();)
             System.out.printf(Locale.ROOT, "run %s: %f%n", input.next(), measure(shapes.get(input.next()), Double.parseDouble(input.next())));
         System.exit(0);
@@ -117,6 +124,32 @@ public class JmsShapes {
                 if (consumer.receive(200) == null) return;
                 producer.send(session.createTextMessage(TEXT));
                 session.commit();
+                done.incrementAndGet();
+            });
+        }
+        backlog(2_000);
+        supply = Long.MAX_VALUE;
+    }
+
+    /** The same in XA branches with two phases. There is no manager, whose log would cost both brokers the same. */
+    static void branches(int programs) throws JMSException {
+        for (int n = 0; n < programs; n++) {
+            XAConnection connection = xaFactory.createXAConnection();
+            connections.add(connection);
+            XASession session = connection.createXASession();
+            XAResource resource = session.getXAResource();
+            Queue queue = session.createQueue(name);
+            MessageConsumer consumer = session.createConsumer(queue);
+            MessageProducer producer = session.createProducer(queue);
+            loops.add(() -> {
+                var xid = new XATransactionId();
+                xid.setGlobalTransactionId(UUID.randomUUID().toString().getBytes());
+                xid.setBranchQualifier(new byte[] {1});
+                resource.start(xid, XAResource.TMNOFLAGS);
+                if (consumer.receive(200) != null) producer.send(session.createTextMessage(TEXT));
+                resource.end(xid, XAResource.TMSUCCESS);
+                if (resource.prepare(xid) == XAResource.XA_RDONLY) return;
+                resource.commit(xid, false);
                 done.incrementAndGet();
             });
         }

@@ -10,14 +10,20 @@ export const ACTIVEMQ_JARS = '/usr/share/activemq/lib/*';
 const SHAPES = `send-1 send-16 fill-16 drain listeners-16 connection-per-send consumer-per-receive request
   request-non-persistent queue-per-request non-persistent topic-to-10 1-MiB`.split(/\s+/);
 
-/** One program runs all shapes, so that it stays warm. It starts with the first one that is measured. */
-export function shapePoints(session: Session, subject: Subject): Point[] {
+/** These have their own program, because an earlier commit may refuse them. */
+const XA_SHAPES = ['xa-1', 'xa-16'];
+
+export const shapePoints = (session: Session, subject: Subject): Point[] =>
+  [SHAPES, XA_SHAPES].flatMap((shapes) => pointsOf(session, subject, shapes));
+
+/** One program runs all these shapes, so that it stays warm. It starts with the first one that is measured. */
+function pointsOf(session: Session, subject: Subject, shapes: readonly string[]): Point[] {
   const seconds = session.either(session.number('seconds'), 0.2);
   const source = join(import.meta.dirname, 'JmsShapes.java');
   const command = ['java', '-cp', ACTIVEMQ_JARS, source, `tcp://127.0.0.1:${subject.openWirePort}`];
   let program: ClientProcess | undefined;
   let runs = 0;
-  return SHAPES.map((shape) => ({
+  return shapes.map((shape) => ({
     name: `${subject.name}, shape ${shape}`,
     measure: async () => {
       program ??= new ClientProcess(command, {}, (end) => session.closeLater(end));
