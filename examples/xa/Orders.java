@@ -19,6 +19,7 @@ public class Orders {
         .setServerId(name)
         .setLogPart1Filename(logDirectory + "/" + name + "-1.tlog")
         .setLogPart2Filename(logDirectory + "/" + name + "-2.tlog")
+        .setFilterLogStatus(true) // Each recovery reads the whole log, so keep it short.
         .setBackgroundRecoveryIntervalSeconds(Integer.MAX_VALUE); // The container runs it.
 
     var pair = new PoolingConnectionFactory();
