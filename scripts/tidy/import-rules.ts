@@ -109,6 +109,7 @@ const FEATURE_LAYERS: Readonly<Record<string, readonly string[]>> = {
 const BROKER: Readonly<Record<string, readonly string[]>> = {
   operations: [],
   topics: [],
+  xa: ['operations', 'checkpoint'],
   checkpoint: ['operations'],
   queues: ['operations', 'checkpoint'],
   retained: ['operations', 'topics', 'checkpoint'],

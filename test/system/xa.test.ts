@@ -37,7 +37,7 @@ test('an operator lists, decides and forgets branches, and deletes no queue that
     ['queue delete', 'replies', '--yes'],
   ])
     expect(await run(command, ...more)).toMatchObject({
-      code: 3,
+      code: 5,
       output: expect.stringMatching(`${X}.*LS_XA_QUEUE`),
     });
   expect((await run('queue remove', 'orders', '--all', '--yes')).output).toContain('consumer');

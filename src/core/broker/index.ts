@@ -147,4 +147,4 @@ export { settingsOf, withSettings, type QueuePolicy } from './queues/queue-polic
 export type { BranchTerms, Decision } from './operations/xa-op.ts';
 export { isUnresolved, type UnresolvedBranch } from './xa/branches.ts';
 export { branchBytes, type PreparedBranch } from './xa/stored-branch.ts';
-export { TOO_MANY_BRANCHES } from './xa/two-phase-commit.ts';
+export { TOO_MANY_BRANCHES } from './two-phase-commit.ts';

@@ -29,7 +29,7 @@ import type { Session } from './sessions/session.ts';
 import { qos2From, sessionFrom, willFrom } from './sessions/stored-session.ts';
 import type { State } from './state.ts';
 import { branchFrom } from './xa/stored-branch.ts';
-import { lockMessages } from './xa/two-phase-commit.ts';
+import { lockMessages } from './two-phase-commit.ts';
 
 /** Fills an empty state with the data from its checkpoint tracker's reader. `declared`: those of the state. */
 export function restore(state: State, declared: DeclaredQueues): void {

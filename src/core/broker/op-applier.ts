@@ -15,7 +15,7 @@ import type { RouteResult } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 import { Submissions } from './submissions.ts';
-import { TwoPhaseCommit } from './xa/two-phase-commit.ts';
+import { TwoPhaseCommit } from './two-phase-commit.ts';
 
 type SessionOp = Extract<
   Op,

@@ -135,7 +135,10 @@ test('the history loses its oldest outcomes, the same ones after a restart, and 
   for (let n = 0; n < 270; n += 1) outcomes(join(n));
   const other = new Committer(restarted(), broker.appliedSeq);
   expect(other.broker.branches.get('c')).not.toBeNull();
-  for (let n = 270; n < 290; n += 1) [outcomes(join(n)), other.commit(join(n))];
+  for (let n = 270; n < 290; n += 1) {
+    outcomes(join(n));
+    other.commit(join(n));
+  }
   expect([broker.branches.get('c'), broker.branches.get('h')?.stage, broker.digest()]).toEqual([
     null,
     'heuristic',

@@ -12,7 +12,7 @@ export type PreparedBranch = PreparedWork &
 export type HeuristicBranch = Pick<PreparedWork, 'xid' | 'user' | 'request' | 'at'> &
   Readonly<{ stage: 'heuristic'; opId: OpId; clientId: string; decision: Decision }>;
 
-export type CompletedBranch = Pick<PreparedWork, 'xid' | 'request'> &
+type CompletedBranch = Pick<PreparedWork, 'xid' | 'request'> &
   Readonly<{ stage: 'completed'; opId: OpId; decision: Decision }>;
 
 type JoinedBranch = Readonly<{ stage: 'joined'; opId: OpId; xid: string }>;

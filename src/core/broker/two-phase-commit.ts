@@ -1,17 +1,17 @@
 /** Applies the operations of XA. Everything that can refuse a branch is checked when it is prepared. */
-import { unreachable } from '../../../base/index.ts';
-import type { DeclaredQueues } from '../declared-queues.ts';
-import { QUEUE_PREFIX } from '../operations/declared-queue.ts';
-import { Message, type OpId } from '../operations/message.ts';
-import type { OpOutcome } from '../operations/op.ts';
-import type { SubmitOutcome } from '../operations/submission.ts';
-import { temporaryNameIn } from '../operations/temporary-address.ts';
-import type { PreparedWork, XaOp } from '../operations/xa-op.ts';
-import { TEMPORARY_DROPS } from '../queues/drops.ts';
-import type { State } from '../state.ts';
-import { MESSAGE_GONE, type Submissions } from '../submissions.ts';
-import { isUnresolved } from './branches.ts';
-import { preparedBranch, type PreparedBranch } from './stored-branch.ts';
+import { unreachable } from '../../base/index.ts';
+import type { DeclaredQueues } from './declared-queues.ts';
+import { QUEUE_PREFIX } from './operations/declared-queue.ts';
+import { Message, type OpId } from './operations/message.ts';
+import type { OpOutcome } from './operations/op.ts';
+import type { SubmitOutcome } from './operations/submission.ts';
+import { temporaryNameIn } from './operations/temporary-address.ts';
+import type { PreparedWork, XaOp } from './operations/xa-op.ts';
+import { TEMPORARY_DROPS } from './queues/drops.ts';
+import type { State } from './state.ts';
+import { MESSAGE_GONE, type Submissions } from './submissions.ts';
+import { isUnresolved } from './xa/branches.ts';
+import { preparedBranch, type PreparedBranch } from './xa/stored-branch.ts';
 
 type Resolve = Extract<XaOp, { type: 'xaResolve' }>;
 
