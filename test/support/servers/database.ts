@@ -183,8 +183,15 @@ export async function startDatabase(
       rmSync(join(data, 'postmaster.pid'), { force: true });
     },
     start: async () => {
-      ({ server, gone } = begun());
-      await answers();
+      // PostgreSQL refuses to start while a killed process still has its shared memory.
+      for (let attempt = 1; ; attempt += 1) {
+        ({ server, gone } = begun());
+        try {
+          return await answers();
+        } catch (failure) {
+          if (attempt === 10) throw failure;
+        }
+      }
     },
   };
 }
