@@ -18,7 +18,7 @@ export type PreparedWork = BranchTerms & Readonly<{ sender: Sender; at: number }
 export type Decision = 'commit' | 'rollback';
 
 export type XaOp = Readonly<
-  /** Several connections work in this open branch, so no other server can tell that it has all the work. */
+  /** This open branch has work, and may now be joined. So no other server can tell that it has all of it. */
   | { type: 'xaJoin'; xid: string }
   /** Makes the checks of `transact`, and has its outcomes. It keeps the sends, and locks the acknowledged messages. */
   | ({ type: 'xaPrepare' } & PreparedWork)

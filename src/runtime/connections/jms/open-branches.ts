@@ -21,8 +21,6 @@ const isTooLong = (xid: string): boolean => xid.length - xid.indexOf(':') - 2 > 
 /** A connection that works in branches. */
 export interface BranchMember {
   readonly client: JmsClient;
-  /** True once one of its branches has had a second BEGIN, for a join or a resume. */
-  hasJoined: boolean;
   /** The branch has ended, or has failed. */
   release(branch: OpenBranch): void;
   /** Makes the client give up the messages that it has. */
@@ -36,7 +34,7 @@ export class OpenBranch {
   readonly user: string | null;
   /** Each with the number of its sessions that have begun to work in the branch, and have not ended. */
   readonly members = new Map<BranchMember, number>();
-  /** Whether both servers know that it may have several parts, of which a replay has only one. */
+  /** Whether both servers know that it has work, so that a takeover refuses a later join. */
   join: 'unknown' | 'proposed' | 'stored' = 'unknown';
   #stage: 'open' | 'proposed' | 'prepared' = 'open';
   readonly #waiting: (() => void)[] = [];
@@ -95,38 +93,30 @@ export class OpenBranches {
   /** Begins the branch, or joins or resumes it. `create` returns the transaction for a new one. */
   associate(xid: string, member: BranchMember, create: () => ClientTransaction): OpenBranch {
     const known = this.#open.get(xid);
+    if (!this.#context.mayPropose('xaJoin')) known?.transaction.fail(FAILURES.format);
     const branch = known ?? new OpenBranch(xid, member.client.owner.user, create());
     this.#open.set(xid, branch);
     branch.members.set(member, branch.associationsOf(member) + 1);
-    if (known === undefined) return branch;
-    // A client replays only what follows its last BEGIN.
-    for (const one of branch.members.keys()) one.hasJoined = true;
-    if (!this.#storeJoin(branch)) branch.transaction.fail(FAILURES.format);
     return branch;
   }
 
   /**
-   * Calls `done` when a takeover would know that the branch has several parts. The next part may begin just before or after a
-   * takeover, so this also holds for the first, if its connection has had such branches before.
+   * Calls `done` when a takeover would know that the branch has work. After its END, it may be joined or resumed. That looks like
+   * a new BEGIN, and a client replays only what follows its last one.
    */
   dissociate(branch: OpenBranch, member: BranchMember, done: () => void): void {
-    branch.members.set(member, branch.associationsOf(member) - 1);
-    if (branch.transaction.failure === null) branch.transaction.startTimeout();
-    if (member.hasJoined) this.#storeJoin(branch);
-    if (!branch.defers(done)) done();
-  }
-
-  /** Returns false if the stores lack the format. */
-  #storeJoin(branch: OpenBranch): boolean {
     const { mayPropose, propose } = this.#context;
-    if (branch.join !== 'unknown') return true;
-    if (!mayPropose('xaJoin')) return false;
-    branch.join = 'proposed';
-    propose({ type: 'xaJoin', xid: branch.xid }, () => {
-      branch.join = 'stored';
-      branch.resume();
-    });
-    return true;
+    const { xid, transaction } = branch;
+    branch.members.set(member, branch.associationsOf(member) - 1);
+    if (transaction.failure === null) transaction.startTimeout();
+    if (branch.join === 'unknown' && transaction.hasWork && mayPropose('xaJoin')) {
+      branch.join = 'proposed';
+      propose({ type: 'xaJoin', xid }, () => {
+        branch.join = 'stored';
+        branch.resume();
+      });
+    }
+    if (!branch.defers(done)) done();
   }
 
   /** Undoes the work of a branch that is not proposed, and refuses its commit. Call `deliverReady` afterwards. */

@@ -29,7 +29,6 @@ const VOTES = { ok: 0, readOnly: 3 } as const;
 
 export class XaResource implements BranchMember {
   readonly client: JmsClient;
-  hasJoined = false;
   readonly #host: OpenWireHost;
   readonly #manager: ResourceManager;
   readonly #create: (session: ClientSession) => ClientTransaction;

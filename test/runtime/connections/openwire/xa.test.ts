@@ -244,7 +244,7 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
       const { pair, client, lengths } = await withOrder();
       await client.work(X, { sends: REPLY });
       client.begin(X);
-      await (last === 'END' ? client.ask(X, 'end') : pair.run(1_000));
+      if (last === 'END') await client.ask(X, 'end');
       await interrupt(pair);
       await client.failOver(pair, 1_000);
       client.send(X, 'replies', 'reply');
@@ -321,10 +321,9 @@ test('a later join does not revive a branch whose connection was lost', async ()
   expect(await (await XaClient.simulated(pair)).prepare(X, { sends: REPLY })).toBe(COMMFAIL);
 });
 
-test('a connection that has joined before stores its next branch, which another may join after a takeover', async () => {
+test('a branch that another connection joins after a takeover is refused, and one that has ended is forgotten', async () => {
   const { pair, client } = await withOrder();
-  const other = await XaClient.simulated(pair);
-  for (const one of [client, other]) await one.work(Y, { sends: REPLY });
+  await client.work(Y, { sends: REPLY });
   await client.ask(Y, 'commit');
   await client.work(X, { sends: REPLY });
   await pair.takeOver('crash');
@@ -424,7 +423,7 @@ describe('beside queues', () => {
     const seq = pair.server.broker.appliedSeq;
     expect([await client.prepare(Y, { sends: [['small', 'c']] }), pair.server.broker.appliedSeq]).toEqual([
       'no answer',
-      seq,
+      seq + 1,
     ]);
     expect([await client.ask(X, 'commitPrepared'), await textsIn(pair, 'small')]).toEqual(['ok', ['b', 'a']]);
   });
