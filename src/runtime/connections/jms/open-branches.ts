@@ -109,7 +109,11 @@ export class OpenBranches {
     const { xid, transaction } = branch;
     branch.members.set(member, branch.associationsOf(member) - 1);
     if (transaction.failure === null) transaction.startTimeout();
-    if (branch.join === 'unknown' && transaction.hasWork && mayPropose('xaJoin')) {
+    if (
+      branch.join === 'unknown' &&
+      (transaction.hasWork || transaction.failure !== null) &&
+      mayPropose('xaJoin')
+    ) {
       branch.join = 'proposed';
       propose({ type: 'xaJoin', xid }, () => {
         branch.join = 'stored';
@@ -117,6 +121,14 @@ export class OpenBranches {
       });
     }
     if (!branch.defers(done)) done();
+  }
+
+  /** The same for a branch that has failed. Only this server knows that, and the next one might take a replay for all of its work. */
+  dissociateFailed(xid: string, done: () => void): void {
+    const { broker, mayPropose, propose } = this.#context;
+    if (isTooLong(xid) || broker.branches.get(xid)?.stage === 'joined' || !mayPropose('xaJoin'))
+      return done();
+    propose({ type: 'xaJoin', xid }, done);
   }
 
   /** Undoes the work of a branch that is not proposed, and refuses its commit. Call `deliverReady` afterwards. */

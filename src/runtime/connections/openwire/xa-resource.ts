@@ -153,11 +153,11 @@ export class XaResource implements BranchMember {
         branch.transaction.fail(FAILURES.interrupted);
       return open.dissociate(branch, this, () => answer(info));
     }
-    if (!this.#hasEnded(xid)) open.fail(xid, FAILURES.interrupted);
-    else if (replay.branches === 'over') return answer(info, XA_REFUSALS.isPrepared);
+    if (this.#hasEnded(xid)) return answer(info, replay.branches === 'over' ? XA_REFUSALS.isPrepared : null);
+    open.fail(xid, FAILURES.interrupted);
     // A connection that only joins sends no PREPARE, so this is the only answer that can make it pause.
-    if (this.#failedJoins.delete(xid)) replay.afterBranches(() => answer(info));
-    else answer(info);
+    const waits = this.#failedJoins.delete(xid);
+    open.dissociateFailed(xid, () => (waits ? replay.afterBranches(() => answer(info)) : answer(info)));
   }
 
   /** Returns null unless this connection works in the branch. */

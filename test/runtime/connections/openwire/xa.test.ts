@@ -321,6 +321,16 @@ test('a later join does not revive a branch whose connection was lost', async ()
   expect(await (await XaClient.simulated(pair)).prepare(X, { sends: REPLY })).toBe(COMMFAIL);
 });
 
+test('a takeover does not revive a branch that has failed', async () => {
+  const { pair, client, lengths } = await withOrder();
+  await client.failOver(pair);
+  await client.work(X, { sends: REPLY });
+  await (await XaClient.simulated(pair)).work(X, { sends: REPLY });
+  await pair.takeOver('crash');
+  await client.failOver(pair, 1_000);
+  expect([await client.ask(X, 'commit'), lengths().replies]).toEqual([COMMFAIL, 0]);
+});
+
 test('a branch that another connection joins after a takeover is refused, and one that has ended is forgotten', async () => {
   const { pair, client } = await withOrder();
   await client.work(Y, { sends: REPLY });
