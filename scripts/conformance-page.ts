@@ -76,9 +76,10 @@ const isConformance = ({ file }: Citation): boolean => file.startsWith('test/con
 
 const link = (file: string): string => `[${file.replace(/^test\/|\.test\.ts$/g, '')}](../../${file})`;
 
-/** Removes the citations, and escapes Markdown. */
+/** Removes the citations, writes `…` for the values that a table inserts, and escapes Markdown. */
 const plainTitle = (title: string): string =>
   title
+    .replace(/%[sdij]/g, '…')
     .replace(/\s*[[(](?:[^\])]*\b(?:MQTT5?|AMQP)-\d[^\])]*|…)[\])]/g, '')
     .replace(CITATION, '')
     .replace(/[|<>*_`]/g, (mark) => `\\${mark}`)
