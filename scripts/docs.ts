@@ -5,12 +5,13 @@
  *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
- * - the lists of sections in docs/operate/apply.md, from the options
- * - the table of docs/reference/problems.md, from the causes of problems
- * - the table of docs/reference/compatibility-level.md, and the tasks of docs/operate/upgrade.md, from the tables that `doctor` uses
+ * - the lists of sections and the table of levels in docs/operate/apply.md, from the options
+ * - the tables of docs/reference/events.md, from the events and the causes of problems
+ * - the tasks of docs/operate/upgrade.md, from the table that `doctor` uses
  * - the diagram of docs/internals/states.md, from the state machine
  * - the differences from ActiveMQ in docs/reference/activemq-differences.md and docs/clients/openwire.md, from the tests' table
  * - the routes of docs/reference/api.md, from the schemas of the admin API
+ * - a link at each path in scripts/moved-pages.ts
  *
  * `--check` writes nothing, and fails if something is out of date.
  */
@@ -32,6 +33,7 @@ import { DIFFERENCES, type Difference } from '../test/support/jms-programs/diffe
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
+import { movedPages } from './moved-pages.ts';
 import { conformancePage } from './conformance-page.ts';
 
 /** Returns every generated file with its current content. */
@@ -52,10 +54,8 @@ export function generatedFiles(root: string): Map<string, string> {
     const text = contentOf(join(root, path));
     if (text !== null) made.set(join(root, path), withParts(text, parts));
   };
-  fill('docs/reference/alerts.md', { events: eventsPage });
-  fill('docs/reference/problems.md', { causes: causesTable });
-  fill('docs/operate/apply.md', { live: liveList, editable: editableList });
-  fill('docs/reference/compatibility-level.md', { levels: levelsTable });
+  fill('docs/reference/events.md', { events: eventsPage, causes: causesTable });
+  fill('docs/operate/apply.md', { live: liveList, editable: editableList, levels: levelsTable });
   fill('docs/operate/upgrade.md', { tasks: upgradeTasks });
   fill('docs/internals/states.md', { states: statesDiagram });
   fill('docs/reference/activemq-differences.md', {
@@ -64,6 +64,8 @@ export function generatedFiles(root: string): Map<string, string> {
   });
   fill('docs/clients/openwire.md', { client: () => differencesTable('client', 'with both brokers') });
   fill('docs/clients/stomp.md', { headers: stompHeadersTable });
+  if (contentOf(join(root, 'docs/README.md')) !== null)
+    for (const [path, text] of movedPages()) made.set(join(root, path), text);
   return made;
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs one Lockstep server, or sends a command to a running one: see --help, and docs/reference/server.md.
+# Runs one Lockstep server, or sends a command to a running one: see --help, and docs/setup/install.md.
 project=$(dirname "$(dirname "$(readlink -f "$0")")")
 fail() { echo "server.sh: $1" >&2; exit 1; }
 command -v node >/dev/null || fail 'there is no node on the PATH; install Node.js 20 or newer'

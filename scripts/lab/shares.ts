@@ -4,7 +4,7 @@
  * `lockstep doctor` reports about correct and dangerous mounts. Faults under load follow: kill -9, a frozen
  * process, a cut cable, a machine that is frozen and woken, and a restart of the file server. It shows how
  * long clients waited and whether anything acknowledged was lost. See
- * docs/internals/guarantees.md, "The lab".
+ * docs/internals/verification.md, "The lab".
  *
  *     npm run lab -- [--share nfs,smb] [--lease 90] [--lost COMMIT] [--set timing.keeperTimeout=8000] [looks doctor kill freezeProcess cut freeze reboot]
  *

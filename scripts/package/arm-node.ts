@@ -1,6 +1,6 @@
 /**
  * The Node.js for the arm64 packages: the program, its licence and its headers. It comes from the official archive, which
- * the builder supplies together with the release's list of checksums. Source: docs/setup/install.md.
+ * the builder supplies together with the release's list of checksums. Source: docs/internals/packages.md.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';

@@ -31,7 +31,7 @@ export function errorCodes({ sources, read }: Project): Finding[] {
   return [...[...used].filter(([code]) => !explained.has(code)).map(([, finding]) => finding), ...stale];
 }
 
-const ABOUT_RELEASES = ['docs/reference/versions.md', 'docs/operate/upgrade.md'];
+const ABOUT_RELEASES = ['docs/operate/upgrade.md', 'docs/internals/formats.md'];
 
 /** The manual describes the present release, which is the first one in the changelog. */
 export function earlierReleases({ root, read }: Project): Finding[] {

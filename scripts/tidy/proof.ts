@@ -1,5 +1,5 @@
 /**
- * Checks that docs/internals/guarantees.md, test/PRIOR-ART.md and src/README.md name only what exists: tests,
+ * Checks that docs/internals/verification.md, test/PRIOR-ART.md and src/README.md name only what exists: tests,
  * files, functions, faults and checkers. Each scenario of other projects must be in test/PRIOR-ART.md once.
  * The pages cite in backticks: `test/a.test.ts: "a title"` (`…` stands for any words), `a/file.ts`,
  * `a/file.ts: aFunction`, `fault: crash, cut`, `chaos: kill`, `checker: nothingLost`, `explore: "a round"`.
@@ -7,7 +7,7 @@
 import ts from 'typescript';
 import { lineOf, type Finding, type Project, type Source } from './project.ts';
 
-const PROOF = 'docs/internals/guarantees.md';
+const PROOF = 'docs/internals/verification.md';
 const PRIOR_ART = 'test/PRIOR-ART.md';
 /** A message and a lost lock in the code. */
 const WALKTHROUGH = 'src/README.md';

@@ -1,6 +1,6 @@
 /**
  * The features that need a certain format of journal and store. Other code names a feature, never a number.
- * Source: PROTOCOL.md §2 Formats; docs/reference/versions.md.
+ * Source: PROTOCOL.md §2 Formats; docs/operate/upgrade.md.
  */
 import { required } from './assert.ts';
 

@@ -1,6 +1,6 @@
 /**
  * The causes of open problems, as the API, events and metrics name them. The cause decides what a problem is about, how
- * serious it is, and whether it holds up messages. Source: docs/operate/problems.md.
+ * serious it is, and whether it holds up messages. Source: docs/operate/status.md.
  */
 
 export const PROBLEM_AREAS = [

@@ -1,4 +1,4 @@
-/** Decides whether a command may stop a server although that ends the service. Source: docs/reference/status.md. */
+/** Decides whether a command may stop a server although that ends the service. Source: docs/operate/status.md. */
 import { CliError, cliErrors } from './errors.ts';
 import { exitCode } from './exit-codes.ts';
 import { requireConfirmation } from './terminal/confirm.ts';

@@ -1,6 +1,6 @@
 /**
  * The key `compatibilityLevel`, and the one table of what new pairs have. An option's own default never changes, because an upgrade
- * must keep a pair's behaviour. A better default gets a row here, with a new level. Source: docs/reference/compatibility-level.md.
+ * must keep a pair's behaviour. A better default gets a row here, with a new level. Source: docs/operate/apply.md.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { count } from '../base/index.ts';
@@ -63,7 +63,7 @@ export const NEWEST_LEVEL = 1;
 
 export const compatibilityLevelOption = count(
   0,
-  `Level of the defaults for keys that this profile leaves out. New pairs have ${NEWEST_LEVEL}, and an upgrade never raises it. docs/reference/compatibility-level.md lists what it changes.`,
+  `Level of the defaults for keys that this profile leaves out. New pairs have ${NEWEST_LEVEL}, and an upgrade never raises it. docs/operate/apply.md lists what it changes.`,
   { min: 0, max: NEWEST_LEVEL, relation: 'same' },
 );
 

@@ -39,7 +39,7 @@ export function optionsManual(): string {
     'All keys of a profile. `npx tsx scripts/docs.ts` generates this page from the options in `src/**/options.ts`; edit them there.',
     'Relative paths start at `LOCKSTEP_HOME` (default: `run/` in the project directory). Sizes are in bytes or have a unit, for example `64 MiB`. Times may have a unit too, for example `5 s`.',
     'To change a key for one run only, use `--set`, for example `--set timing.pingInterval=250`.',
-    'The shipped profiles also have [the value `auto`](../setup/share.md#the-value-auto).',
+    'The shipped profiles also have [the value `auto`](../setup/install.md#the-value-auto).',
     '',
     'The column "restart" shows whether a change needs one. Otherwise [`lockstep apply`](../operate/apply.md) takes it into effect at once.',
     "The last column shows what the value must match in the other server's profile. `lockstep profiles check` compares the two.",

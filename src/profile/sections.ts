@@ -92,7 +92,7 @@ export const profileOptions = {
 /** The headings of the sections. */
 export const sectionDescriptions: Readonly<Record<string, string>> = {
   pair: 'Name and secret with which the two servers authenticate each other.',
-  enterprise: "Source of a peer server's configuration. docs/setup/enterprise.md shows how to set it up.",
+  enterprise: "Source of a peer server's configuration. docs/setup/several-pairs.md shows how to set it up.",
   peer: 'The other server of the pair: its addresses for this server and for clients.',
   backchannel: 'Private connection between the two servers for heartbeats, states and replication.',
   lock: 'Lock that determines which server may be active.',

@@ -17,7 +17,7 @@ export const serverOption = {
 export const kindOption = choice(
   'peer',
   ['peer', 'enterprise', 'member'] as const,
-  'Kind of server. A peer server handles the messages of one site. An enterprise server also keeps the configuration of peer servers. A member handles no messages; it only runs services (docs/features/members.md).',
+  'Kind of server. A peer server handles the messages of one site. An enterprise server also keeps the configuration of peer servers. A member handles no messages; it only runs services (docs/features/services.md).',
   { relation: 'same' },
 );
 

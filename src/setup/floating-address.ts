@@ -1,6 +1,6 @@
 /**
  * Reads the floating addresses of a new pair as people type them, and checks them against this machine's networks.
- * Throws one sentence if an address can't work. Source: docs/features/floating-addresses.md.
+ * Throws one sentence if an address can't work. Source: docs/clients/listeners.md.
  */
 import { BlockList, isIP } from 'node:net';
 import { parseYesNo, SERVERS, type ServerName } from '../base/index.ts';

@@ -1,4 +1,4 @@
-/** How a peer server gets its configuration. Source: docs/setup/enterprise.md. */
+/** How a peer server gets its configuration. Source: docs/setup/several-pairs.md. */
 import { createServer } from 'node:http';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer as createPort, connect, type AddressInfo } from 'node:net';

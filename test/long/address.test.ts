@@ -1,7 +1,7 @@
 /**
  * A floating IP address, as seen by a client that knows no other. In one test, the active server is killed.
  * In the other, its whole machine freezes and wakes up. With the timing of a new profile. Source:
- * docs/features/floating-addresses.md.
+ * docs/clients/listeners.md.
  *
  * @module-tag long
  */

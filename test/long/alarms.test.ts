@@ -1,6 +1,6 @@
 /**
  * The messages to operators during long problems: a network cable with a loose contact, and a mail server
- * that refuses everything for minutes. Source: docs/reference/alerts.md.
+ * that refuses everything for minutes. Source: docs/operate/alerts.md.
  *
  * @module-tag long
  */
@@ -24,7 +24,7 @@ const CALM_MS = 180_000;
 const SETTLED_MS = 1_500;
 /** The mail server refuses messages for this long. */
 const FIVE_MINUTES_MS = 300_000;
-/** The longest pause between two attempts, as in docs/reference/alerts.md, with some tolerance. */
+/** The longest pause between two attempts, as in docs/operate/alerts.md, with some tolerance. */
 const NEXT_TRY_MS = 330_000;
 
 const trigger = (to: string, more = ''): string =>

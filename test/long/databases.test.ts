@@ -1,6 +1,6 @@
 /**
  * Services on one of many servers, with real databases: members with an encrypted connection, and many that
- * write at the same time. Source: docs/features/services.md, docs/features/members.md.
+ * write at the same time. Source: docs/features/services.md.
  *
  * @module-tag long
  */

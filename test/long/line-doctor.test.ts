@@ -1,5 +1,5 @@
 /**
- * `lockstep doctor` on lines that are slow or drop large packets. Source: docs/operate/line.md, "Test the line".
+ * `lockstep doctor` on lines that are slow or drop large packets. Source: docs/operate/recovery.md, "Test the line".
  *
  * @module-tag long
  */

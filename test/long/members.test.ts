@@ -1,6 +1,6 @@
 /**
  * Services on one of many machines. The owner of a service is killed or cut off a hundred times. Source:
- * docs/features/members.md.
+ * docs/features/services.md.
  *
  * @module-tag long
  */

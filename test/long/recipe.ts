@@ -13,7 +13,7 @@ import { ManualPage } from '../support/manual-page.ts';
 
 export const PASSWORD = 'one password for all';
 export const SERVICES = new ManualPage('features/services.md');
-const ADDRESSES = new ManualPage('features/floating-addresses.md');
+const ADDRESSES = new ManualPage('clients/listeners.md');
 const PAGE = new ManualPage('features/recipes.md');
 /** The packages of all recipes, so that they share one installation of Debian. */
 const PACKAGES = ['e2fsprogs', 'mosquitto-clients', 'nodejs', 'postgresql', 'sg3-utils'];

@@ -1,6 +1,6 @@
 /**
  * Two machines with the same name in the registry, as after copying a machine: the first one sleeps while the
- * second starts. Source: docs/features/members.md.
+ * second starts. Source: docs/features/services.md.
  *
  * @module-tag long
  */

@@ -1,6 +1,6 @@
 /**
  * Services that keep their machines while the pair, which is their registry, loses servers and gets them
- * back. Source: docs/features/members.md.
+ * back. Source: docs/features/services.md.
  *
  * @module-tag long
  */

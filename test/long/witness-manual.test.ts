@@ -13,7 +13,7 @@ import { ManualPage } from '../support/manual-page.ts';
 
 const WITNESS = '10.77.0.9';
 const PAGE = new ManualPage('setup/witness.md');
-const MAINTENANCE = new ManualPage('operate/witness.md');
+const MAINTENANCE = new ManualPage('operate/replace.md');
 
 /** Types the commands of a step, and returns their output. `doctor` may report findings of the kind `think`. */
 async function follow(machine: DebianMachine, heading: string, number: number): Promise<string> {
@@ -81,7 +81,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   });
 
   test('the pair changes to the short timeouts, and back', async () => {
-    const [page, heading] = [new ManualPage('operate/timeouts.md'), 'Change to the short timeouts'];
+    const [page, heading] = [new ManualPage('operate/doctor.md'), 'Change to the short timeouts'];
     for (const [[change = ''], wait] of [
       [page.code(heading, 2), /a machine loses power +1\.\d s/],
       [

@@ -136,7 +136,7 @@ test.each([
 });
 
 test("the manual's table for two machines leaves no error and no host to change", async () => {
-  const page = await readFile(join(projectDirectory, 'docs/setup/two-machines.md'), 'utf8');
+  const page = await readFile(join(projectDirectory, 'docs/setup/share.md'), 'utf8');
   const { home, fileOf } = await changed([]);
   for (const [n, server] of (['primary', 'secondary'] as const).entries()) {
     const profile = parseDocument(await readFile(fileOf(server), 'utf8'));

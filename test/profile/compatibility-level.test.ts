@@ -1,4 +1,4 @@
-/** The defaults that a level gives. Source: docs/reference/compatibility-level.md. */
+/** The defaults that a level gives. Source: docs/operate/apply.md. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -79,8 +79,8 @@ test.each([
   'docs/containers/compose.yaml',
   'docs/setup/containers.md',
   'docs/setup/share.md',
-  'docs/setup/two-machines.md',
-  'docs/reference/compatibility-level.md',
+  'docs/setup/install.md',
+  'docs/operate/apply.md',
 ])('%s gives new pairs the newest level', async (file) => {
   const text = await readFile(join(projectDirectory, file), 'utf8');
   expect(/compatibilityLevel\b[^]*?(\d+)/.exec(text)?.[1]).toBe(String(NEWEST_LEVEL));

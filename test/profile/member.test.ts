@@ -1,6 +1,6 @@
 /**
  * The short profile of a member. Options that members don't have are refused with their line. Source:
- * docs/features/members.md.
+ * docs/features/services.md.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

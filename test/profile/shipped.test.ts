@@ -138,7 +138,7 @@ const page = (path: string): string => readFileSync(join(projectDirectory, path)
 test("each of Fiorano's settings in the glossary is in a comment, directly above its key", async () => {
   const text = `${await shippedProfile('primary')}${await shippedProfile('primary', 'haprofile1', 'enterprise')}`;
   const rows = [
-    ...(page('docs/reference/glossary.md').split("## Fiorano's settings")[1] ?? '').matchAll(
+    ...(page('docs/concepts.md').split("## Fiorano's settings")[1] ?? '').matchAll(
       /^\| (.+) \| `(.+)` \|$/gm,
     ),
   ];

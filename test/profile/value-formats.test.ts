@@ -1,7 +1,7 @@
 /**
  * Profiles as people and their programs write them. Values with a clear meaning are accepted and read
  * correctly. All others are refused with position, cause and remedy, and nothing is silently misread. Source:
- * the operator's guide, docs/reference/versions.md.
+ * the operator's guide, docs/operate/upgrade.md.
  *
  * @module-tag slow
  */

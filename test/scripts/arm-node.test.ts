@@ -1,5 +1,5 @@
 /**
- * The Node.js of the arm64 packages has a known origin. Source: docs/setup/install.md.
+ * The Node.js of the arm64 packages has a known origin. Source: docs/internals/packages.md.
  *
  * @module-tag integration
  */
@@ -33,7 +33,7 @@ test("only the archive that the release's checksums list is unpacked", async () 
 });
 
 test('the manual names the archive that the build expects', () => {
-  expect(readFileSync(join(import.meta.dirname, '../../docs/setup/install.md'), 'utf8')).toContain(
+  expect(readFileSync(join(import.meta.dirname, '../../docs/internals/packages.md'), 'utf8')).toContain(
     `${NAME}.tar.xz`,
   );
 });

@@ -219,7 +219,7 @@ test('an earlier release is found outside the pages on versions', async () => {
   const found = await project({
     'CHANGELOG.md': '## 1.1.0\n\n## 1.0.0 (2026-01-02)\n',
     'README.md': '1.1.0 at 10.1.0.0 and 1.0.0.1\nNot with 1.0.0.\n',
-    'docs/reference/versions.md': '1.0.0\n',
+    'docs/operate/upgrade.md': '1.0.0\n',
   });
   expect(words(earlierReleases(found))).toEqual([
     expect.stringContaining('README.md:2: names release 1.0.0'),
@@ -250,7 +250,7 @@ test('the rules of the protocol page are found by their bold names', async () =>
 
 /** Returns a guarantees.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
 const proof = (...more: readonly string[]): Files => ({
-  'docs/internals/guarantees.md': '`src/base/a.ts`\n',
+  'docs/internals/verification.md': '`src/base/a.ts`\n',
   'test/PRIOR-ART.md': [
     ...Object.entries(SCENARIOS).flatMap(([letter, count]) =>
       Array.from({ length: count }, (_, n) =>
@@ -301,7 +301,7 @@ test('the ways through the code name only files and functions that there are', a
 
 test('a page of proof that is missing, or forgets a scenario, is found', async () => {
   expect(words(proofNames(await project()))).toEqual([
-    expect.stringContaining('docs/internals/guarantees.md:1: is missing'),
+    expect.stringContaining('docs/internals/verification.md:1: is missing'),
     expect.stringContaining('test/PRIOR-ART.md:1: is missing'),
   ]);
   const files = proof();
@@ -309,9 +309,9 @@ test('a page of proof that is missing, or forgets a scenario, is found', async (
   expect(words(proofNames(await project({ ...files, 'test/PRIOR-ART.md': shorter })))).toEqual([
     expect.stringContaining('scenario B3 is listed 0 times'),
   ]);
-  const untrue = { ...files, 'docs/internals/guarantees.md': '`src/none.ts`\n' };
+  const untrue = { ...files, 'docs/internals/verification.md': '`src/none.ts`\n' };
   expect(words(proofNames(await project(untrue)))).toEqual([
-    expect.stringContaining('docs/internals/guarantees.md:1: src/none.ts does not exist'),
+    expect.stringContaining('docs/internals/verification.md:1: src/none.ts does not exist'),
   ]);
 });
 

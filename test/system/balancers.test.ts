@@ -1,6 +1,6 @@
 /**
  * HAProxy and nginx in front of a pair, with exactly the lines of the manual, while the active server is
- * killed. Source: docs/clients/load-balancers.md.
+ * killed. Source: docs/clients/listeners.md.
  *
  * @module-tag integration
  */
@@ -17,7 +17,7 @@ import type { PairUnderTest } from '../support/processes/pair.ts';
 import { needPrograms } from '../support/machines/tools.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
-const PAGE = readFileSync(new URL('../../docs/clients/load-balancers.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/clients/listeners.md', import.meta.url), 'utf8');
 /**
  * The manual's figure for both is 1.6 s, and 5.6 s with a TCP check. Most of this is waiting, which takes no
  * longer on a busy machine.

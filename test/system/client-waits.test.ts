@@ -1,6 +1,6 @@
 /**
  * A real pair reports how long its clients would wait after a power cut: in `doctor`, in the list of clients and in
- * the web console. Source: docs/clients/listeners.md, "Wait after a power cut".
+ * the web console. Source: docs/clients/devices.md, "Wait after a power cut".
  *
  * @module-tag integration
  */

@@ -1,5 +1,5 @@
 /**
- * A level and the format of the stores. Source: docs/reference/compatibility-level.md.
+ * A level and the format of the stores. Source: docs/operate/apply.md.
  *
  * @module-tag slow
  */

@@ -1,5 +1,5 @@
 /**
- * A peer server gets its configuration from an enterprise pair. Source: docs/setup/enterprise.md.
+ * A peer server gets its configuration from an enterprise pair. Source: docs/setup/several-pairs.md.
  *
  * @module-tag integration
  */

@@ -91,12 +91,9 @@ test('Qpid JMS, which gets typed text as a string', { tags: ['integration'] }, a
   expect(await hello()).toEqual(['typed']);
 });
 
-test.each([
-  ['jms.md', 'jms/Hello.java'],
-  ['xa.md', 'xa/Orders.java'],
-])('%s shows its example as it is', (name, file) => {
-  const page = readFileSync(join(projectDirectory, 'docs/clients', name), 'utf8');
-  expect(page).toContain(readFileSync(example(file), 'utf8'));
+test('the page on JMS shows its example as it is', () => {
+  const page = readFileSync(join(projectDirectory, 'docs/clients/jms.md'), 'utf8');
+  expect(page).toContain(readFileSync(example('jms/Hello.java'), 'utf8'));
 });
 
 test(

@@ -1,7 +1,7 @@
 /**
  * Services, repositories, addresses and alerts on two machines with the package: as the user `lockstep`, with
  * systemd, and with a network between them. Everything is set up as in the manual. Source:
- * docs/setup/install.md, docs/features/services.md, docs/features/floating-addresses.md,
+ * docs/setup/install.md, docs/features/services.md, docs/clients/listeners.md,
  * docs/features/repositories.md, docs/operate/alerts.md.
  *
  * @module-tag integration

@@ -1,6 +1,6 @@
 /**
  * Servers without a broker run services once, with a registry in the pair or in PostgreSQL. Source:
- * docs/features/members.md.
+ * docs/features/services.md.
  *
  * @module-tag integration
  */

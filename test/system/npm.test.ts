@@ -1,7 +1,7 @@
 /**
  * Every way to install Lockstep with npm leads to a pair that accepts a message, or to one sentence that
  * explains what is missing. An upgrade keeps the stored data. Needs the registry. Source:
- * docs/reference/versions.md.
+ * docs/operate/upgrade.md.
  *
  * @module-tag integration
  */

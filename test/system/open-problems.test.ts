@@ -1,6 +1,6 @@
 /**
  * A protected pair with four stuck queues, as each reader of the open problems sees it. The tests share one pair, and
- * each continues from the one before. Source: docs/operate/problems.md.
+ * each continues from the one before. Source: docs/operate/status.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * The machine of the active server loses power while idle MQTT clients and rhea are connected to the floating
- * addresses. Source: docs/features/floating-addresses.md.
+ * addresses. Source: docs/clients/listeners.md.
  *
  * @module-tag integration
  */

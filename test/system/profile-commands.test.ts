@@ -1,5 +1,5 @@
 /**
- * `lockstep profiles check` and `show` on a copy of the shipped profiles. Source: docs/setup/two-machines.md.
+ * `lockstep profiles check` and `show` on a copy of the shipped profiles. Source: docs/setup/share.md.
  *
  * @module-tag slow
  */

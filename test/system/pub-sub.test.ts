@@ -1,5 +1,5 @@
 /**
- * `lockstep pub` and `lockstep sub` with real servers. Source: docs/clients/pub-sub.md.
+ * `lockstep pub` and `lockstep sub` with real servers. Source: docs/clients/mqtt.md.
  *
  * @module-tag slow
  */

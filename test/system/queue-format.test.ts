@@ -1,6 +1,6 @@
 /**
  * When a pair begins to use formats 4 and 7, and what the previous release does before and after that. Source:
- * docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ * docs/operate/upgrade.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Which pairs have backoff, and how one with a server of release 0.4.0 comes to use format 5. Source:
- * docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ * docs/operate/upgrade.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag integration
  */

@@ -1,5 +1,5 @@
 /**
- * Breaks each row of the table of machine keys on the standby of a real pair. Source: docs/reference/status.md.
+ * Breaks each row of the table of machine keys on the standby of a real pair. Source: docs/operate/status.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Whatever stops the work of a client or a service is in the list of problems, and the manual's triggers send an e-mail
- * about it, although the mail server is down at first. Source: docs/operate/problems.md, docs/operate/alerts.md.
+ * about it, although the mail server is down at first. Source: docs/operate/status.md, docs/operate/alerts.md.
  *
  * @module-tag integration
  */

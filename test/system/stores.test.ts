@@ -1,5 +1,5 @@
 /**
- * The stores that each release has left. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ * The stores that each release has left. Source: docs/operate/upgrade.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag slow
  */

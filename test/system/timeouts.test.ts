@@ -1,6 +1,6 @@
 /**
  * A running pair changes to the short timeouts and back, and `doctor` reports the pauses of real processes. Source:
- * docs/operate/timeouts.md.
+ * docs/operate/doctor.md.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * The commands that stop a server, while that would end the service. Source: docs/reference/status.md.
+ * The commands that stop a server, while that would end the service. Source: docs/operate/status.md.
  *
  * @module-tag integration
  */

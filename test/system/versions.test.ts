@@ -1,5 +1,5 @@
 /**
- * Two releases in one pair. Source: docs/reference/versions.md; PROTOCOL.md §2 Formats.
+ * Two releases in one pair. Source: docs/operate/upgrade.md; PROTOCOL.md §2 Formats.
  *
  * @module-tag integration
  */

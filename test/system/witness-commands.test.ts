@@ -1,6 +1,6 @@
 /**
  * `lockstep witness` and its commands, with the file that `lockstep init` writes. Source:
- * docs/operate/witness.md.
+ * docs/operate/replace.md.
  *
  * @module-tag integration
  */

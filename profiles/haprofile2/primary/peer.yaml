@@ -1,13 +1,13 @@
-# As shipped, both servers run on one machine. To change that, see docs/setup/two-machines.md.
+# As shipped, both servers run on one machine. To change that, see docs/setup/share.md.
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: primary
-# The level of defaults (docs/reference/compatibility-level.md). In a copy for a new pair, write 1.
+# The level of defaults (docs/operate/apply.md). In a copy for a new pair, write 1.
 compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile2
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
-# PrimaryURL, BackupURL: only to load settings from enterprise servers (docs/setup/enterprise.md).
+# PrimaryURL, BackupURL: to load settings from enterprise servers (docs/setup/several-pairs.md).
 #enterprise:
 #  primaryUrl: http://127.0.0.1:8313
 #  backupUrls: [http://127.0.0.1:8314]

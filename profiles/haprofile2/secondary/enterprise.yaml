@@ -1,4 +1,4 @@
-# As shipped, both servers run on one machine. To change that, see docs/setup/two-machines.md.
+# As shipped, both servers run on one machine. To change that, see docs/setup/share.md.
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: secondary

@@ -55,7 +55,7 @@ export function levelAdvice(profile: Profile): Finding {
   ).map(({ key, value, effect }) => `With ${key}: ${keyValueText(key, value)}, ${effect}.`);
   return advice(
     `New pairs have ${LEVEL_KEY}: ${NEWEST_LEVEL}, which would change ${changes.length === 0 ? 'nothing here.' : `these defaults. ${changes.join(' ')}`}`,
-    `Set that key once both servers have this release, or set it to 0 to keep your defaults. Either ends the advice on this upgrade (docs/reference/compatibility-level.md).`,
+    `Set that key once both servers have this release, or set it to 0 to keep your defaults. Either ends the advice on this upgrade (docs/operate/apply.md).`,
   );
 }
 

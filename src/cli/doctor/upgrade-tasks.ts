@@ -112,7 +112,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'before',
       condition: 'a script runs `lockstep store upgrade`',
-      todo: 'Take it out until you no longer need to go back. It now sets [the format of 0.8.0](../reference/versions.md#the-format-of-080), **which 0.7.0 refuses,** and needs 0.8.0 on both servers.',
+      todo: 'Take it out until you no longer need to go back. It now sets [the format of 0.8.0](#go-back), **which 0.7.0 refuses,** and needs 0.8.0 on both servers.',
       concerns: null,
     },
     {
@@ -125,7 +125,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       when: 'before',
       condition:
         'a program sets `_AMQ_DUPL_ID` on messages that it has received, or passes on messages of ActiveMQ that have one',
-      todo: 'Check that different messages get different IDs. These IDs [remove duplicates](../reference/jms.md#sending-a-received-message-again) again.',
+      todo: 'Check that different messages get different IDs. These IDs [remove duplicates](../clients/jms.md#sending-a-received-message-again) again.',
       concerns: hasJms,
     },
     {
@@ -150,7 +150,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'before',
       condition: 'a STOMP program refuses headers that it does not know, or relays only chosen ones',
-      todo: 'Let it accept the new header `lockstep-received`, and [pass it on](../reference/jms.md#sending-a-received-message-again).',
+      todo: 'Let it accept the new header `lockstep-received`, and [pass it on](../clients/jms.md#sending-a-received-message-again).',
       concerns: speaks('stomp'),
     },
     {
@@ -170,7 +170,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'before',
       condition: 'an OpenWire program reads `originalTransactionId` or `JMSActiveMQBrokerOutTime`',
-      todo: "Check that it accepts a value there. The server now sets both, and keeps a delivery's [mark](../reference/jms.md#sending-a-received-message-again) in the first.",
+      todo: "Check that it accepts a value there. The server now sets both, and keeps a delivery's [mark](../clients/jms.md#sending-a-received-message-again) in the first.",
       concerns: speaks('openwire'),
     },
     {
@@ -210,7 +210,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'after',
       condition: 'a trigger or a script chooses among the causes of problems',
-      todo: 'Add the [new causes](../reference/problems.md) that you want, such as `memoryScarce` and `memoryFull`. A queue whose selector is still searching has `delayed` in place of `notReceiving`.',
+      todo: 'Add the [new causes](../reference/events.md#causes-of-problems) that you want, such as `memoryScarce` and `memoryFull`. A queue whose selector is still searching has `delayed` in place of `notReceiving`.',
       concerns: triggersOn('problem'),
     },
     {
@@ -223,7 +223,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       when: 'before',
       condition:
         'the servers have certificates from different authorities, or differ in `clientCaFile`, `sniDirectory` or `minVersion`',
-      todo: 'Make them accept [the same clients](../reference/status.md#the-same-clients). **Otherwise, the pair is AT RISK, and a switchover needs `--anyway`.**',
+      todo: 'Make them accept [the same clients](status.md#the-same-clients). **Otherwise, the pair is AT RISK, and a switchover needs `--anyway`.**',
       concerns: ({ profile }) => enabledListeners(profile.listeners).some(isSecured),
     },
     {
@@ -235,7 +235,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'after',
       condition: 'the pair has forwards, triggers or services',
-      todo: 'See `lockstep problems`, because the standby now [checks what they need](../reference/status.md#forwards-triggers-and-services). Their passwords must be the same on both servers. Mail servers and webhooks see a connection without a message every five minutes.',
+      todo: 'See `lockstep problems`, because the standby now [checks what they need](status.md#forwards-triggers-and-services). Their passwords must be the same on both servers. Mail servers and webhooks see a connection without a message every five minutes.',
       concerns: ({ profile: { forwards, triggers, services } }) =>
         Object.keys({ ...forwards, ...triggers, ...services }).length > 0,
     },
@@ -250,7 +250,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       when: 'after',
       condition:
         'a script runs `lockstep stop` with a terminal as its input and output, for example through `ssh -t`',
-      todo: 'Add `--if-safe` or `--anyway`. Otherwise, the command [asks](../reference/status.md#checks-before-a-stop) before a stop that ends the service.',
+      todo: 'Add `--if-safe` or `--anyway`. Otherwise, the command [asks](status.md#checks-before-a-stop) before a stop that ends the service.',
       concerns: null,
     },
     {
@@ -269,7 +269,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'after',
       condition: 'a script reads or edits the profile that `lockstep init` writes',
-      todo: 'Let it add keys instead of replacing them, and read values with `lockstep profiles show`. The file now has `compatibilityLevel` in place of [its keys](../reference/compatibility-level.md#what-it-changes), and omits the default `access.virtualTopicRights: both`.',
+      todo: 'Let it add keys instead of replacing them, and read values with `lockstep profiles show`. The file now has `compatibilityLevel` in place of [its keys](apply.md#what-it-changes), and omits the default `access.virtualTopicRights: both`.',
       concerns: null,
     },
   ]),
@@ -354,7 +354,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     {
       when: 'after',
       condition: 'a trigger has `on: problem`',
-      todo: 'Expect more alerts, or choose among the [causes](../reference/problems.md). There are new ones, and each further cause of a subject is now reported.',
+      todo: 'Expect more alerts, or choose among the [causes](../reference/events.md#causes-of-problems). There are new ones, and each further cause of a subject is now reported.',
       concerns: triggersOn('problem'),
     },
   ]),

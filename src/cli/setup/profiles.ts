@@ -107,7 +107,7 @@ async function printHostsToChange(fileOf: (server: ServerName) => string, home: 
         'Worth checking: the servers are on two machines, but these settings are still for one:',
         ...hosts.map(({ where, text }) => `${where}: ${text}.`),
       ]
-    : [`Both servers are on one machine. For two, change ${keys} (docs/setup/two-machines.md).`];
+    : [`Both servers are on one machine. For two, change ${keys} (docs/setup/share.md).`];
   console.log(lines.join('\n'));
 }
 

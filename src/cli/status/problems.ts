@@ -1,4 +1,4 @@
-/** `lockstep problems`: lists the open problems. Source: docs/operate/problems.md. */
+/** `lockstep problems`: lists the open problems. Source: docs/operate/status.md. */
 import { Option, type Command } from 'commander';
 import { minuteText, type ServerName } from '../../base/index.ts';
 import { openProblems, pairVerdict, type Problem } from '../../core/verdict/index.ts';

@@ -308,7 +308,7 @@ export function exitReasonOf({ primary, secondary, stranger }: PairStatus): Exit
   return stranger === undefined ? 'down' : 'silent';
 }
 
-/** An active server that is trying to get its lock back is AT RISK with exit code 0 (docs/reference/status.md). */
+/** An active server that is trying to get its lock back is AT RISK with exit code 0 (docs/operate/status.md). */
 function statusExitCode(pair: PairStatus): number {
   const reason = exitReasonOf(pair);
   const active = [pair.primary, pair.secondary].find((one) => one?.state === 'ACTIVE') ?? null;

@@ -1,6 +1,6 @@
 /**
  * The commands for a witness. Each loads its code only when it runs, because a witness must be back quickly
- * after a restart. Source: docs/operate/witness.md.
+ * after a restart. Source: docs/operate/replace.md.
  */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { WITNESS_PORT } from '../../profile/index.ts';

@@ -1,6 +1,6 @@
 /**
  * The extension with which a forward sends each message to another pair once and in order. Other brokers ignore it.
- * Source: docs/reference/amqp-forwards.md.
+ * Source: docs/features/queue-forwards.md.
  */
 import { DESCRIPTOR } from './descriptors.ts';
 import { unlessMalformed } from './message.ts';

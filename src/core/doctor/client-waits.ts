@@ -1,6 +1,6 @@
 /**
  * Calculates how long connected clients would wait if the active server's machine lost power, which closes no
- * connections. Source: docs/clients/listeners.md, "Wait after a power cut".
+ * connections. Source: docs/clients/devices.md, "Wait after a power cut".
  */
 import { countText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, warningFinding, type Finding } from './finding.ts';
@@ -187,7 +187,7 @@ function remedyFor({ cause }: Group, { floatingAddresses, whyNoReset }: WaitingP
     case 'notReset':
       return whyNoReset ?? '';
     case 'balancer':
-      return `HAProxy closes them if it is set up as in docs/clients/load-balancers.md. Point other load balancers to ${floating}, or give the clients ${SHORT_KEEP_ALIVE}.`;
+      return `HAProxy closes them if it is set up as in docs/clients/listeners.md. Point other load balancers to ${floating}, or give the clients ${SHORT_KEEP_ALIVE}.`;
     case 'localBalancer':
       return `Move the load balancer to another machine, or give the clients ${SHORT_KEEP_ALIVE}.`;
     default:

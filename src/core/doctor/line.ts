@@ -1,4 +1,4 @@
-/** Evaluates the test of the line between the servers. Source: docs/operate/line.md, "Test the line". */
+/** Evaluates the test of the line between the servers. Source: docs/operate/recovery.md, "Test the line". */
 import {
   bytesText,
   countText,

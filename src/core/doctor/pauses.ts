@@ -26,7 +26,7 @@ export type PauseFacts = Readonly<{
 /** The next pause may be longer. These are the parts of the limit up to which timeouts are safe, and not too short. */
 const [SAFE, TOO_SHORT] = [0.5, 0.75];
 const DAY_MS = 86_400_000;
-const MANUAL = 'docs/operate/timeouts.md';
+const MANUAL = 'docs/operate/doctor.md';
 
 /** Returns the longest pause of each kind that certainly has no consequences. */
 export function toleratedPauses(timing: Timeouts, lock: LockKind): Record<PauseKind, number> {

@@ -41,7 +41,7 @@ export function witnessFindings({ host, response, own, isPeerElsewhere }: Witnes
       ? errorFinding(
           'witness',
           "The witness runs on this server's machine. If that machine fails, the other server can't take over.",
-          'Move the witness to a third machine, as described in docs/operate/witness.md, "Move the witness".',
+          'Move the witness to a third machine, as described in docs/operate/replace.md, "Move the witness".',
         )
       : okFinding('witness', `The witness on ${host} responds in ${roundedTimeText(response.roundTripMs)}.`),
     ...diskFindings(host, response),

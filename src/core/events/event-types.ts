@@ -221,7 +221,7 @@ export const eventTypes = {
     ({ word, former, why }) => `${word}, previously ${former}${because(why)}`,
   ),
   problem: lasting(
-    'An [open problem](../operate/problems.md) has started, has other causes, or is over. Only triggers get this event; the log has its causes.',
+    'An [open problem](../operate/status.md#open-problems) has started, has other causes, or is over. Only triggers get this event; the log has its causes.',
     {
       subject: text('What it is about.', 'Queue orders'),
       area: choice(`${PROBLEM_AREAS.join(', ')}.`, 'queue', PROBLEM_AREAS),
@@ -231,7 +231,7 @@ export const eventTypes = {
       ),
       cause: {
         ...choice(
-          'Its [causes](../reference/problems.md), the main one first. A condition must be true for one of them.',
+          'Its [causes](#causes-of-problems), the main one first. A condition must be true for one of them.',
           'noConsumer',
           Object.keys(PROBLEM_CAUSES),
         ),

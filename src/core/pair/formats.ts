@@ -9,7 +9,7 @@
  *     store        the store's directory, and the keys and values of the state
  *
  * The record, its blocks and the mark have no number here, because their form never changes. Source:
- * PROTOCOL.md §1, §2 Formats; docs/reference/versions.md.
+ * PROTOCOL.md §1, §2 Formats; docs/operate/upgrade.md.
  */
 
 import { FEATURE_FORMATS, LATEST_FEATURE, type ServerName, type Feature } from '../../base/index.ts';

@@ -87,7 +87,7 @@ export const pairOptions = {
 
 export type PairOptions = Options<typeof pairOptions>;
 
-/** For machines that don't pause. The other keys keep their defaults. Source: docs/operate/timeouts.md. */
+/** For machines that don't pause. The other keys keep their defaults. Source: docs/operate/doctor.md. */
 export const SHORT_TIMEOUTS = {
   pingInterval: 200,
   peerTimeout: 1_000,

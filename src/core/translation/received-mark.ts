@@ -1,7 +1,7 @@
 /**
  * The mark of a delivery, which says that the message came from this pair, and with which duplicate ID. If a program sends the
  * message again with that ID, it does not repeat the first send. Each protocol carries the mark in a place that its clients keep:
- * a message annotation in AMQP, a header in STOMP, and `originalTransactionId` in OpenWire. Source: docs/reference/jms.md.
+ * a message annotation in AMQP, a header in STOMP, and `originalTransactionId` in OpenWire. Source: docs/clients/jms.md.
  */
 import { textHash } from '../../base/index.ts';
 import type { AmqpMessage, AmqpValue } from '../amqp/index.ts';

@@ -1,4 +1,4 @@
-/** Sets the JMSXUserID of a new message to the login of its sender. Source: docs/reference/access.md. */
+/** Sets the JMSXUserID of a new message to the login of its sender. Source: docs/clients/access.md. */
 import { amqp, AmqpMessage, AmqpWriter, DESCRIPTOR, NO_SECTION, type AmqpProperties } from '../amqp/index.ts';
 import { decodeMessageProperties, encodeMessageProperties } from '../broker/index.ts';
 import { USER_FIELD, withField } from './changed-properties.ts';

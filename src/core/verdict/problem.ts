@@ -1,6 +1,6 @@
 /**
  * Defines a problem twice: as the fact that a status shows, and as the entry of the list that is derived from the facts
- * about one subject. Source: docs/operate/problems.md.
+ * about one subject. Source: docs/operate/status.md.
  */
 import type {
   PROBLEM_AREAS,

@@ -1,6 +1,6 @@
 /**
  * The list of open problems, from the statuses of both servers. The terminal, the web console, the API, the metrics and
- * alerts all read it. Source: docs/operate/problems.md.
+ * alerts all read it. Source: docs/operate/status.md.
  */
 import {
   asSentence,

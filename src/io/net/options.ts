@@ -97,7 +97,7 @@ const jmsListenerOptions = ({ protocol, transport, port }: (typeof LISTENER_KIND
   ({
     enabled: flag(
       false,
-      `Listener for ${PROTOCOLS[protocol].clients}, over ${TRANSPORTS[transport]}. Its first use changes the format of the stores (docs/reference/versions.md).`,
+      `Listener for ${PROTOCOLS[protocol].clients}, over ${TRANSPORTS[transport]}. Its first use changes the format of the stores (docs/operate/upgrade.md).`,
       { relation: 'same' },
     ),
     host: text('127.0.0.1', `Address on which this server listens for these clients. ${EVERYWHERE}`),

@@ -52,7 +52,7 @@ export function sendTickleAcks(
         return settle('Perl is missing. Install it: apt-get install -y perl-base');
       settle(
         /not permitted/i.test(stderr)
-          ? 'this server lacks the capability CAP_NET_RAW. Add it with systemctl edit lockstep, as described in docs/features/floating-addresses.md, and restart the server'
+          ? 'this server lacks the capability CAP_NET_RAW. Add it with systemctl edit lockstep, as described in docs/clients/listeners.md, and restart the server'
           : stderr.trim() || 'Perl has failed',
       );
     });

@@ -2,7 +2,7 @@
  * Replicated metadata: short texts (notes) that both servers keep, and that a server still has after a takeover,
  * for example which alerts were sent and who stopped a service. They are retained messages under addresses that no
  * client can name, so every release keeps, replicates and removes them.
- * Source: docs/reference/versions.md.
+ * Source: docs/operate/upgrade.md.
  */
 import { turnsOf, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
 import { NO_PROPERTIES, type Broker, type Op, type OpId } from '../../core/broker/index.ts';

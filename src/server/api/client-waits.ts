@@ -8,7 +8,7 @@ import { endpoint } from './admin-endpoint.ts';
 export const powerCutWait = z.object({
   cause: z
     .enum(WAIT_CAUSES)
-    .describe('What determines the wait: see "Wait after a power cut" in docs/clients/listeners.md.'),
+    .describe('What determines the wait: see "Wait after a power cut" in docs/clients/devices.md.'),
   minMs: z.number(),
   maxMs: z.number().nullable().describe('Null: no limit.'),
   isSlow: z.boolean().describe('The keep-alive can make the client wait longer than the takeover and 10 s.'),

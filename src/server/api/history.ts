@@ -45,7 +45,7 @@ const responseSchema = z.object({
   events: listOf(
     z.object({
       at: timestamp,
-      type: z.string().describe('As in docs/reference/alerts.md, or `interruption`.'),
+      type: z.string().describe('As in docs/reference/events.md, or `interruption`.'),
       server: serverNameSchema.nullable().describe('The server that reported it.'),
       word: word.nullable().describe('The verdict, if the event is one.'),
       text: z.string(),

@@ -1,4 +1,4 @@
-/** Records which messages a command has moved or removed. Source: docs/reference/access.md. */
+/** Records which messages a command has moved or removed. Source: docs/clients/access.md. */
 import { legacyPublicWhy } from '../../core/events/index.ts';
 import type { MessageTally } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';

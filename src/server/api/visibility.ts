@@ -1,4 +1,4 @@
-/** What an operator may see in the answers that several roles share. Source: docs/reference/access.md. */
+/** What an operator may see in the answers that several roles share. Source: docs/clients/access.md. */
 import { mayUse, type Permissions } from '../../admin/index.ts';
 import { deadLetterQueueOf } from '../../core/broker/index.ts';
 import type { ServerContext } from '../context.ts';

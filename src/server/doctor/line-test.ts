@@ -1,6 +1,6 @@
 /**
  * Measures the line between the servers. Probes double in size until one occupies the line for a moment, and only one
- * is in flight, so a message never waits behind more than that. Source: docs/operate/line.md, "Test the line".
+ * is in flight, so a message never waits behind more than that. Source: docs/operate/recovery.md, "Test the line".
  */
 import type { Clock } from '../../base/index.ts';
 import type { LineDirection, LineTestResult } from '../../core/doctor/index.ts';

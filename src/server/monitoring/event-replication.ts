@@ -1,7 +1,7 @@
 /**
  * Sends events to the other server, whichever is active. After each connection, a server asks for the other's digests
  * and sends the hours that differ, so a new machine also gets the events of the one that it replaces. New events follow
- * as they are recorded. Source: docs/reference/versions.md.
+ * as they are recorded. Source: docs/operate/upgrade.md.
  */
 import * as z from 'zod';
 import type { Cancel, Clock } from '../../base/index.ts';

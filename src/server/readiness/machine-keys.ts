@@ -1,7 +1,7 @@
 /**
  * The keys of a profile that name a file, an interface, an address, a host or a program, and how a standby shows that
  * each would work. A test fails for a key that is neither here nor among its reasons.
- * Source: docs/reference/status.md.
+ * Source: docs/operate/status.md.
  */
 import { errorText, type ProblemCause } from '../../base/index.ts';
 import type { Need } from '../../core/pair/index.ts';

@@ -20,7 +20,7 @@ const applyErrors = {
   LS_APPLY_CONFLICT: (me: ServerName, other: ServerName, keys: string, why: string) =>
     `nothing was changed, because the profile of the ${other} has other values for ${keys}, and ${why}. To keep those, run lockstep apply --overwrite on the ${other}. To replace them with the values of the ${me}, add --overwrite here. With --dry-run, both only show the result`,
   LS_APPLY_STOP_BOTH: (keys: string) =>
-    `nothing was changed, because a running pair can't change ${keys}. Make this change in the profiles of both servers, stop both, and then start them. docs/operate/witness.md shows how to move the lock`,
+    `nothing was changed, because a running pair can't change ${keys}. Make this change in the profiles of both servers, stop both, and then start them. docs/operate/replace.md shows how to move the lock`,
   LS_APPLY_PORT: (section: string, port: number) =>
     `nothing was changed, because both servers are on one machine and would use the port ${port}. Give ${section}.port a different value in each profile, then run lockstep apply again`,
   LS_APPLY_READ_ONLY: (file: string, why: string) =>

@@ -104,7 +104,7 @@ export async function importAccess(
 
 /**
  * Names the users to whom an `allow` rule with `%u` does not apply; null if there are none. Source:
- * docs/reference/access.md.
+ * docs/clients/access.md.
  */
 function withoutPatterns(names: readonly string[], rules: readonly Rule[]): string | null {
   const patterns = rules.filter(({ effect, filter }) => effect === 'allow' && filter.includes('%u'));

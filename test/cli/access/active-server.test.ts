@@ -1,6 +1,6 @@
 /**
  * Commands for a pair with two releases. Whichever server is named, the one that supports the command runs
- * it. Source: docs/reference/versions.md.
+ * it. Source: docs/operate/upgrade.md.
  */
 import { createServer } from 'node:http';
 import { createServer as createTcpServer, type AddressInfo } from 'node:net';

@@ -1,4 +1,4 @@
-/** The operations and keys of format 4: `defineQueue`, `purgeQueue` and `requeue`. Source: docs/reference/versions.md. */
+/** The operations and keys of format 4: `defineQueue`, `purgeQueue` and `requeue`. Source: docs/operate/upgrade.md. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';

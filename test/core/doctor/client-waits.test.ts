@@ -1,6 +1,6 @@
 /**
  * How long connected clients would wait after a power cut. Source:
- * docs/clients/listeners.md, "Wait after a power cut".
+ * docs/clients/devices.md, "Wait after a power cut".
  */
 import { expect, test } from 'vitest';
 import { clientWait, WaitCounts, waitText, type WaitingPair } from '../../../src/core/doctor/index.ts';

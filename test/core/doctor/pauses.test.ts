@@ -77,7 +77,7 @@ test('a short observation and a server without measurements are named', () => {
 });
 
 test('the manual has the values of both sets', () => {
-  const manual = readFileSync(new URL('../../../docs/operate/timeouts.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/operate/doctor.md', import.meta.url), 'utf8');
   for (const [key, ms] of Object.entries(SHORT_TIMEOUTS))
     for (const value of [ms, pairOptions[key as keyof typeof SHORT_TIMEOUTS].default])
       expect(manual).toMatch(new RegExp(`profiles set.* timing\\.${key}=${value}\\b`));

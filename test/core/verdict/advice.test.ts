@@ -1,4 +1,4 @@
-/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/reference/status.md. */
+/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/operate/status.md. */
 import { expect, test } from 'vitest';
 import { dropAdvice } from '../../../src/core/verdict/queue-report.ts';
 import type { ServerStatus } from '../../../src/admin/index.ts';

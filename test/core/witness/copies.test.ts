@@ -1,4 +1,4 @@
-/** What a witness of an earlier release has stored stays readable. Source: docs/reference/versions.md. */
+/** What a witness of an earlier release has stored stays readable. Source: docs/operate/upgrade.md. */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * What rules mean for a queue that collects topics. Source: docs/reference/access.md, "Queues and forwards".
+ * What rules mean for a queue that collects topics. Source: docs/clients/access.md, "Queues and forwards".
  */
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';

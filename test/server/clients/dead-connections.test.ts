@@ -1,6 +1,6 @@
 /**
  * Which connections the standby resets after a takeover, and when. Source:
- * docs/features/floating-addresses.md.
+ * docs/clients/listeners.md.
  */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

@@ -1,4 +1,4 @@
-/** The test of the line and its finding, on a calculated line. Source: docs/operate/line.md, "Test the line". */
+/** The test of the line and its finding, on a calculated line. Source: docs/operate/recovery.md, "Test the line". */
 import { expect, test } from 'vitest';
 import { lineFinding } from '../../../src/core/doctor/index.ts';
 import type { LineProbe } from '../../../src/ports/index.ts';

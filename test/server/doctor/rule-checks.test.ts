@@ -1,4 +1,4 @@
-/** Warnings about rules that can't match, or that match another user's queues. Source: docs/reference/access.md. */
+/** Warnings about rules that can't match, or that match another user's queues. Source: docs/clients/access.md. */
 import { expect, test } from 'vitest';
 import { turnsOf } from '../../../src/base/index.ts';
 import { AccessState } from '../../../src/core/access/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Clients that don't read are reported once, however many there are, and again when they read. Source:
- * docs/reference/alerts.md, event `queue`.
+ * docs/operate/alerts.md, event `queue`.
  *
  * @module-tag slow
  */

@@ -1,5 +1,5 @@
 /**
- * Queues that fill up or have dead letters are reported once. Source: docs/reference/alerts.md, event
+ * Queues that fill up or have dead letters are reported once. Source: docs/operate/alerts.md, event
  * `named-queue`.
  */
 import { expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Each dropped message is reported once, with its reason. Source: docs/reference/alerts.md, event `dropped`.
+ * Each dropped message is reported once, with its reason. Source: docs/operate/alerts.md, event `dropped`.
  */
 import { expect, test } from 'vitest';
 import { NO_DROPS, totalOf, type Drops } from '../../../src/core/broker/index.ts';

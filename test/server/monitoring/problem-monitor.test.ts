@@ -1,4 +1,4 @@
-/** When the active server announces a problem and its end. Source: docs/reference/alerts.md. */
+/** When the active server announces a problem and its end. Source: docs/operate/alerts.md. */
 import { expect, test } from 'vitest';
 import { ProblemMonitor } from '../../../src/server/monitoring/problem-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';

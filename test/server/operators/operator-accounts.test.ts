@@ -1,6 +1,6 @@
 /**
  * The operators of a server: which passwords are accepted, and that nobody can lock out others. Source:
- * docs/reference/access.md.
+ * docs/clients/access.md.
  */
 import { once } from 'node:events';
 import type { ClientRequest } from 'node:http';

@@ -1,4 +1,4 @@
-/** A server that can't compare itself with the other one says so, and compares only after a change. Source: docs/reference/status.md. */
+/** A server that can't compare itself with the other one says so, and compares only after a change. Source: docs/operate/status.md. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * `lockstep apply` with `compatibilityLevel`. Source: docs/reference/compatibility-level.md.
+ * `lockstep apply` with `compatibilityLevel`. Source: docs/operate/apply.md.
  *
  * @module-tag slow
  */

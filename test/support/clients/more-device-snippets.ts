@@ -170,7 +170,7 @@ export const balanced = (name: keyof typeof BALANCERS): Device => ({
     const client = mqttJs('floating address', (text) =>
       text.replace("'10.77.0.10', port: 1883", `'127.0.0.1', port: ${portOf(id)}`),
     ).files(role, id);
-    const lines = new ManualPage('clients/load-balancers.md')
+    const lines = new ManualPage('clients/listeners.md')
       .blocks(name)
       .join('\n')
       .replace(/(?<=bind |listen ):?1883/, `127.0.0.1:${portOf(id)}`)

@@ -246,7 +246,7 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'silent',
     what: 'Each MESSAGE has the header `lockstep-received`',
-    why: 'It tells a message that is [sent back](jms.md#sending-a-received-message-again) from a duplicate',
+    why: 'It tells a message that is [sent back](../clients/jms.md#sending-a-received-message-again) from a duplicate',
     stompHeaders: ['lockstep-received'],
   },
   {

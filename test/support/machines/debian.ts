@@ -1,6 +1,6 @@
 /**
  * A machine with Debian, systemd and everything that docs/features/services.md and
- * docs/features/floating-addresses.md require. It has no compiler, nothing of this machine, and only the
+ * docs/clients/listeners.md require. It has no compiler, nothing of this machine, and only the
  * network that a test provides. Needs root, and mmdebstrap for the first one.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
  * Released programs for pairs with two releases. They are built from the history of this repository, once per
- * checkout. Source: docs/reference/versions.md.
+ * checkout. Source: docs/operate/upgrade.md.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
  * The alert policy of a trigger. It passes each event to the state of its subject, so that no subject hides another, and
  * decides which alerts are due. If there are too many, they wait and are then sent together; none is dropped. The
- * caller passes the time (wall clock in milliseconds). Source: docs/reference/alerts.md.
+ * caller passes the time (wall clock in milliseconds). Source: docs/operate/alerts.md.
  */
 import { parseCause } from '../../../base/index.ts';
 import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../../../core/events/index.ts';

@@ -66,7 +66,7 @@ const triggerOption = {
   on: choice(
     'verdict',
     ALERTABLE_EVENTS,
-    'Event that fires the trigger. docs/reference/alerts.md lists the events and their fields.',
+    'Event that fires the trigger. docs/reference/events.md lists the events and their fields.',
   ),
   when: named(
     condition('Condition for this field.'),

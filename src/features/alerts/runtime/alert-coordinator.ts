@@ -1,7 +1,7 @@
 /**
  * Coordinates which server alerts the operators: the active server, and each server for events that only it knows
  * about. If no server is active, each one reports everything about itself, once an hour at most. The servers can't
- * share a record then, so an alert may be sent twice. Source: docs/reference/alerts.md.
+ * share a record then, so an alert may be sent twice. Source: docs/operate/alerts.md.
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import { eventTypes, subjectText, type EventPayload, type PairEvent } from '../../../core/events/index.ts';

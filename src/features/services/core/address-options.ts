@@ -12,7 +12,7 @@ const addressOption = {
 
 export const addressesOption = named(
   addressOption,
-  'Addresses that only the active server has, so that clients need to know only one. docs/features/floating-addresses.md has an example.',
+  'Addresses that only the active server has, so that clients need to know only one. docs/clients/listeners.md has an example.',
   { countMax: 16 },
 );
 

@@ -1,7 +1,7 @@
 /**
  * Programs that run beside this server and never outlive it. Each is killed with its whole process tree when
  * the server exits or when its permitted time is over. The same applies to addresses of this machine. Source:
- * docs/features/services.md, docs/features/floating-addresses.md.
+ * docs/features/services.md, docs/clients/listeners.md.
  */
 import type { ProcessExit, ServiceOptions } from '../core/index.ts';
 

@@ -255,7 +255,7 @@ export class ServiceRunner {
 
   /** Null if this server could set its floating addresses, as far as is known. */
   get whyAddressUnusable(): Pick<CheckResult, 'why' | 'remedy'> | null {
-    const remedy = 'correct that on its machine; see docs/features/floating-addresses.md';
+    const remedy = 'correct that on its machine; see docs/clients/listeners.md';
     const isLost = !this.#isReady && this.#whyLost !== '';
     const failed = this.addresses.find(({ is }) => isLost || is === 'failed');
     if (failed === undefined) return null;

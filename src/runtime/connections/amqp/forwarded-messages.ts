@@ -1,7 +1,7 @@
 /**
  * Receives the messages of a producer that is another pair's forward, and commits its position with them. A position
  * stands for all earlier messages. So after a refusal, later messages are released until the sender has handled it.
- * Source: docs/reference/amqp-forwards.md.
+ * Source: docs/features/queue-forwards.md.
  */
 import { textHash } from '../../../base/index.ts';
 import {

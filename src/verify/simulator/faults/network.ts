@@ -26,7 +26,7 @@ export const slowChannel: FaultAction = ({ pair, random, later }) => {
 
 /** What a slow line carries in one `peerTimeout`. Little, so that a message that takes long is still cheap. */
 const SLOW_BYTES = { min: 20_000, max: 200_000 };
-/** Progress is reported for whole parts, so a line must carry this much in one `ackTimeout` (docs/operate/line.md). */
+/** Progress is reported for whole parts, so a line must carry this much in one `ackTimeout` (docs/operate/recovery.md). */
 const PROGRESS_BYTES = 16 * 1024;
 
 /** The line has little bandwidth. Usually a message follows that takes longer than one of the timeouts. */

@@ -1,4 +1,4 @@
-/** The stored data of a trigger can still be used after an upgrade. Source: docs/reference/versions.md. */
+/** The stored data of a trigger can still be used after an upgrade. Source: docs/operate/upgrade.md. */
 import { expect, test } from 'vitest';
 import { parseTriggerRecord } from '../../../../src/features/alerts/core/index.ts';
 

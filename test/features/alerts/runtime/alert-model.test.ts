@@ -1,5 +1,5 @@
 /**
- * Every lasting cause reaches its recipients, and so does its end. Source: docs/reference/alerts.md.
+ * Every lasting cause reaches its recipients, and so does its end. Source: docs/operate/alerts.md.
  *
  * @module-tag slow
  */

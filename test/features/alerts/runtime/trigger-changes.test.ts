@@ -1,6 +1,6 @@
 /**
  * Triggers and the mail server change while the servers run: no alert is sent twice, and none is lost unreported.
- * Source: docs/reference/alerts.md.
+ * Source: docs/operate/alerts.md.
  */
 import { expect, test } from 'vitest';
 import type { MailOptions, Trigger, Triggers } from '../../../../src/features/alerts/options.ts';

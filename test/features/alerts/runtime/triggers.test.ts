@@ -1,6 +1,6 @@
 /**
  * Messages to operators: each is sent once, even if the server that should send it fails, and not too often.
- * Source: docs/reference/alerts.md.
+ * Source: docs/operate/alerts.md.
  */
 import { expect, test } from 'vitest';
 import type { EventPayload } from '../../../../src/core/events/index.ts';

@@ -1,4 +1,4 @@
-/** Topics in the addresses of other brokers. Source: docs/reference/amqp-forwards.md. */
+/** Topics in the addresses of other brokers. Source: docs/features/queue-forwards.md. */
 import { expect, test } from 'vitest';
 import { topicAddress } from '../../../../src/features/forwards/runtime/amqp/topic-address.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Forwards that need attention are reported once, and again when they recover. Source:
- * docs/reference/alerts.md, event `forward`.
+ * docs/operate/alerts.md, event `forward`.
  */
 import { expect, test } from 'vitest';
 import type { Drops } from '../../../../src/core/broker/index.ts';

@@ -1,6 +1,6 @@
 /**
  * How long a server lets its machine keep the addresses of the profile. Source:
- * docs/features/floating-addresses.md.
+ * docs/clients/listeners.md.
  */
 import { expect, test } from 'vitest';
 import type { Programs } from '../../../../src/features/services/ports/index.ts';

@@ -1,4 +1,4 @@
-/** Temporary destinations, subscriptions and client IDs belong to their user. Source: docs/reference/access.md. */
+/** Temporary destinations, subscriptions and client IDs belong to their user. Source: docs/clients/access.md. */
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../../src/core/access/index.ts';
 import { amqpTarget } from '../../../../src/core/amqp/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Each guard holds in each protocol. Source: docs/reference/access.md; docs/reference/limits.md.
+ * Each guard holds in each protocol. Source: docs/clients/access.md; docs/reference/limits.md.
  *
  * @module-tag slow
  */

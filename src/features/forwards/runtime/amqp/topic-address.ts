@@ -1,4 +1,4 @@
-/** Turns a topic into an address of another broker, in which it stays text. Source: docs/reference/amqp-forwards.md. */
+/** Turns a topic into an address of another broker, in which it stays text. Source: docs/features/queue-forwards.md. */
 import { mappedTopic } from '../../core/index.ts';
 import { isRabbitMq3, RABBITMQ, type Product } from './rabbitmq.ts';
 

@@ -176,7 +176,7 @@ function runCommand([program = '', ...args]: readonly string[]): Promise<string 
 /** Adds a remedy to the output of `ip` and `arping`. */
 function withRemedy(why: string): string {
   if (/not permitted|EPERM/i.test(why))
-    return `this server has no permission to set or announce addresses (${why}). Add the permission with systemctl edit lockstep, as described in docs/features/floating-addresses.md, and restart the server`;
+    return `this server has no permission to set or announce addresses (${why}). Add the permission with systemctl edit lockstep, as described in docs/clients/listeners.md, and restart the server`;
   if (/address family not supported/i.test(why))
     return `${why}: allow AF_PACKET in RestrictAddressFamilies= of its service`;
   if (why.includes('perl ENOENT')) return `${why}: apt-get install -y perl-base`;

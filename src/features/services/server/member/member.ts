@@ -1,6 +1,6 @@
 /**
  * Runs a member, which is a server without a broker. It takes services with `run: one` from a registry, and answers
- * `lockstep` on its own machine. Source: docs/features/members.md.
+ * `lockstep` on its own machine. Source: docs/features/services.md.
  */
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';

@@ -1,5 +1,5 @@
 /**
- * A floating IP address between two machines on one switch. Source: docs/features/floating-addresses.md.
+ * A floating IP address between two machines on one switch. Source: docs/clients/listeners.md.
  *
  * @module-tag integration
  */
