@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { withoutUnusedAmqp } from '../features/forwards/options.ts';
+import { withoutUnusedKeys } from '../features/forwards/options.ts';
 import { withReleasedDefaults } from '../runtime/queues/options.ts';
 import { isLoopbackHost } from './host.ts';
 import { isOption, profileKeys, type ProfileKey, type Profile } from './sections.ts';
@@ -45,7 +45,7 @@ const mapValues = <T>(named: Readonly<Record<string, T>>, map: (one: T) => unkno
 /** The values of these keys as earlier releases have them. */
 const RELEASED_FORMS: Readonly<Record<string, (profile: Profile) => unknown>> = {
   queues: ({ queues }) => mapValues(queues, withReleasedDefaults),
-  forwards: ({ forwards }) => mapValues(forwards, withoutUnusedAmqp),
+  forwards: ({ forwards }) => mapValues(forwards, withoutUnusedKeys),
 };
 
 export function effectiveValue(option: AnyOption, value: unknown): unknown {

@@ -63,7 +63,10 @@ test('forwards and limits change while a client publishes, and the standby takes
     { trouble: null, isApplied: false },
     { trouble: { why: 'there is no forward site' } },
   ]);
-  await apply(standby);
+  const site = { from: 'orders/#', to: service.address };
+  await apply(standby, { forwards: { site: { ...site, enabled: false } } });
+  expect([await statesOn(active), service.taken]).toEqual([[], []]);
+  await apply(standby, { forwards: { site } });
   await grows('messages at the service', service.taken);
   expect([await statesOn(active), await statesOn(standby)]).toEqual([['site runs'], ['site stands by']]);
 

@@ -1,4 +1,10 @@
 /** The options of forwards, and the rules between them. */
 export { checkForwards } from './core/check.ts';
 export { forwardWarnings } from './core/warnings.ts';
-export { forwardsOption, withoutUnusedAmqp, type Forward, type Forwards } from './core/forward-options.ts';
+export {
+  enabledForwards,
+  forwardsOption,
+  withoutUnusedKeys,
+  type Forward,
+  type Forwards,
+} from './core/forward-options.ts';

@@ -105,6 +105,7 @@ export function probesOf(profile: Profile): Probe[] {
     const [section = ''] = pattern.split('.');
     const names = pattern.includes('*') ? Object.keys(valueAt(profile, [section]) ?? {}) : [''];
     return names.flatMap((name) => {
+      if (section === 'forwards' && profile.forwards[name]?.enabled === false) return [];
       const path = pattern.split('.').map((part) => (part === '*' ? name : part));
       const [value = ''] = [valueAt(profile, path)].flat();
       const subjects = subjectsOf(profile, section, name);

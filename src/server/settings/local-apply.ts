@@ -125,6 +125,7 @@ export class LocalApply {
     // Both servers would find the same.
     const ofQueues = caller === 'self' ? (this.#deps.checkQueues?.(profile) ?? []) : [];
     const tries = Object.keys(profile.forwards)
+      .filter((name) => profile.forwards[name]?.enabled)
       .filter((name) => draft.changes.some(({ path }) => path[0] === 'forwards' && path[1] === name))
       .map((name) => this.#forwardWarnings(profile, name));
     return {

@@ -31,4 +31,4 @@ export function dropsExpired(forward: Forward): boolean {
 
 /** Such forwards need the feature `queueForwards`. */
 export const readsQueues = (forwards: Forwards): boolean =>
-  Object.values(forwards).some((forward) => forwardedQueue(forward) !== null);
+  Object.values(forwards).some((forward) => forward.enabled && forwardedQueue(forward) !== null);

@@ -17,6 +17,10 @@ const DAY_MS = 86_400_000;
 const optional = { isEmptyAllowed: true };
 
 const forwardOption = {
+  enabled: flag(
+    true,
+    'Run this forward. false: it is treated as if it were removed, but `lockstep forward try` can test it.',
+  ),
   from: list(
     'a topic filter',
     'Topics whose messages are forwarded, for example `plant/#`. Or one queue, for example `$queue/ORDERS`: its messages leave it when the other system has accepted them.',
@@ -182,6 +186,12 @@ export const forwardsOption = named(
 export type Forward = ValuesOf<typeof forwardOption> & Readonly<{ isInFlightMaxSet?: boolean }>;
 export type Forwards = Readonly<Record<string, Forward>>;
 
-/** Leaves out unused sections that earlier releases don't have, so that both servers find their forwards the same. */
-export const withoutUnusedAmqp = ({ amqp, fetch, ...others }: Forward): Partial<Forward> =>
-  Object.values({ ...amqp, ...fetch }).every((value) => value === '') ? others : { amqp, fetch, ...others };
+export const enabledForwards = (forwards: Forwards): Forwards =>
+  Object.fromEntries(Object.entries(forwards).filter(([, { enabled }]) => enabled));
+
+/** Leaves out unused keys that earlier releases don't have, so that both servers find their forwards the same. */
+export const withoutUnusedKeys = ({ enabled, amqp, fetch, ...others }: Forward): Partial<Forward> => ({
+  ...(enabled ? {} : { enabled }),
+  ...(Object.values({ ...amqp, ...fetch }).every((value) => value === '') ? {} : { amqp, fetch }),
+  ...others,
+});

@@ -39,6 +39,7 @@ const NO_LIMITS = { messagesMax: 0, sizeMax: 2 ** 50, full: 'dropOldest' } as co
  */
 export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
+    if (!forward.enabled) return [];
     const hasTopics = forwardedQueue(forward) === null;
     const { messagesMax, sizeMax, full } = hasTopics ? forward.limits : NO_LIMITS;
     const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../base/index.ts';
 import { encodeInTurnsOf, openForwarding } from '../io/index.ts';
-import type { Forwards } from '../options.ts';
+import { enabledForwards, type Forwards } from '../options.ts';
 import { isSetIn, type Profile, type RunningProfile } from '../../../profile/index.ts';
 import { ForwardsPlugin } from '../runtime/index.ts';
 import { withCommitTimeout } from '../../../server/commit-timeout.ts';
@@ -28,7 +28,7 @@ export function forwardsPluginOf(
 
 const forwardsOf = (profile: Profile): Forwards =>
   Object.fromEntries(
-    Object.entries(profile.forwards).map(([name, forward]) => [
+    Object.entries(enabledForwards(profile.forwards)).map(([name, forward]) => [
       name,
       { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) },
     ]),
