@@ -3,6 +3,7 @@ import { countWithNoun, LIMITS, WireError } from '../../../base/index.ts';
 import { type SubmitOutcome } from '../../../core/broker/index.ts';
 import type { Refused } from '../admission.ts';
 import type { DestinationRefusal } from '../destinations.ts';
+import { amqpOptions } from './options.ts';
 
 /** A client's text, short and quoted. */
 export const quoted = (text: string): string =>
@@ -125,7 +126,7 @@ export function orRefusal<T>(read: () => T): T | Refusal {
 
 export const messageTooLarge = (bytes: number, max: number): Refusal =>
   tooLarge(
-    `the message has ${bytes} bytes, but amqp.messageSizeMax is ${max}. Send less, or raise that limit`,
+    `the message has ${bytes} bytes, but amqp.messageSizeMax is ${max}. ${max < amqpOptions.messageSizeMax.max ? 'Send less, or raise that limit' : 'That is its maximum, so send less'}`,
   );
 
 export const unsupported = (what: string, instead: string): Refusal =>

@@ -1,6 +1,7 @@
 /** Producers of OpenWire at full queues, at limits and in a failover. Source: docs/clients/openwire.md. */
 import { generate } from 'mqtt-packet';
 import { expect, test } from 'vitest';
+import { messageTooLarge } from '../../../../src/runtime/connections/jms/errors.ts';
 import { deflateSync } from 'node:zlib';
 import { amqp } from '../../../../src/core/amqp/index.ts';
 import { encodeEntries } from '../../../../src/core/openwire/index.ts';
@@ -83,7 +84,7 @@ test.each([
   [
     'too large',
     { content: textContent('x'.repeat(400_000)) },
-    /ResourceAllocation.*amqp.messageSizeMax is 100000/,
+    /ResourceAllocation.*amqp.messageSizeMax is 100000. Send less, or raise/,
   ],
   [
     'too large when inflated',
@@ -247,4 +248,8 @@ test('an MQTT client that may read all queues gets no delayed message of a topic
   await client.request(client.message('topic://t', 'secret', delayed(100)));
   await client.request(client.message('q', 'public'));
   expect([heard.includes('secret'), heard.includes('public')]).toEqual([false, true]);
+});
+
+test('nobody is told to raise a size limit that is at its maximum', () => {
+  expect(JSON.stringify(messageTooLarge(40e6, 32 * 1024 ** 2))).toContain('That is its maximum');
 });
