@@ -46,3 +46,18 @@ test('a long queue shows its progress, with the time that is left', async () => 
   await run.transfer('orders', ['queue', 'orders']);
   expect(said.mock.calls).toEqual([['moving orders: 1,000 of 4,000, about 18 s left']]);
 });
+
+test.each([
+  [0, []],
+  [1, ['no permission']],
+])('the user may not read a queue in which ActiveMQ counts %i', async (size, expected) => {
+  const mover = {
+    run: (_: unknown, { obstacle }: MoverEvents) => {
+      obstacle?.(['denied']);
+      return Promise.resolve('no permission');
+    },
+  };
+  const run = new MoveRun(mover as never, {} as never, {} as never, { isDryRun: false } as never);
+  run.sizes = new Map([['hr', size]]);
+  expect((await run.transfer('hr', ['queue', 'hr'])).reasons).toEqual(expected);
+});

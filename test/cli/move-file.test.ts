@@ -58,3 +58,13 @@ test('a value in Latin-1 is refused, and a comment is not', async () => {
     /yaml: activemq\.password is not UTF-8/,
   );
 });
+
+test.each(['', 'shop.>', 'a,b', 'queue://a', 'DLQ.a', 'ActiveMQ.DLQ', 'a'.repeat(151)])(
+  'the receipts can\'t be in "%s"',
+  async (name) => {
+    const path = await fileWith(
+      `activemq: { url: tcp://a:1 }\nlockstep: { url: tcp://b:1 }\nreceipts: '${name}'`,
+    );
+    await expect(readMoveFile(path)).rejects.toThrow(/receipts must be the name of an ordinary queue/);
+  },
+);

@@ -8,7 +8,10 @@ import { writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectorsXml, policiesXml } from '../support/activemq-conf.ts';
+import { parse } from 'yaml';
+import { otherServer } from '../../src/base/index.ts';
+import { accessText, importActiveMq } from '../../src/setup/index.ts';
+import { authorizationXml, connectorsXml, policiesXml } from '../support/activemq-conf.ts';
 import { freePort, freePorts } from '../support/free-ports.ts';
 import {
   ActiveMqSite,
@@ -27,12 +30,21 @@ const LAST = 'the-last-message';
 /** How a broker shows its queues. Only the first two have counts. */
 type Counts = 'jmx' | 'plugin' | 'advisories' | 'none';
 
+const LOGIN = { user: 'ann', password: 'ann-secret' };
+/** With advisories, ActiveMQ lets nobody connect who may not create their topics. */
+const NARROW_RIGHTS = `<simpleAuthenticationPlugin><users><authenticationUser username="ann" password="ann-secret" groups="shop"/></users></simpleAuthenticationPlugin>${authorizationXml(
+  '<authorizationEntry queue="shop.*" read="shop" write="shop" admin="shop"/><authorizationEntry topic="ActiveMQ.Advisory.>" admin="shop"/>',
+)}`;
+
 /** Brokers with the same directory are a master and its slave. */
 async function startBroker(
   directory: string,
   port: number,
   counts: Counts,
-  jmxPort?: number,
+  {
+    jmxPort,
+    plugins = counts === 'plugin' ? '<statisticsBrokerPlugin/>' : '',
+  }: Readonly<{ jmxPort?: number; plugins?: string }> = {},
 ): Promise<ActiveMqSite> {
   const file = join(directory, `${port}.xml`);
   const management =
@@ -44,20 +56,24 @@ async function startBroker(
     siteXml(
       `${policiesXml('<policyEntry queue="tight" memoryLimit="20kb"/>')}${management}<persistenceAdapter><kahaDB directory="${directory}/kahadb" journalMaxFileLength="4mb">
         <locker><shared-file-locker lockAcquireSleepInterval="200"/></locker>
-      </kahaDB></persistenceAdapter>${counts === 'plugin' ? '<plugins><statisticsBrokerPlugin/></plugins>' : ''}${connectorsXml(`tcp://127.0.0.1:${port}`)}`,
+      </kahaDB></persistenceAdapter>${plugins && `<plugins>${plugins}</plugins>`}${connectorsXml(`tcp://127.0.0.1:${port}`)}`,
       `dataDirectory="${directory}" advisorySupport="${counts !== 'none'}" useJmx="${counts === 'jmx'}"`,
     ),
   );
   const site = new ActiveMqSite(directory);
   await site.step('broker', file);
-  await site.step('connect', `tcp://127.0.0.1:${port}`);
+  await site.step(
+    'connect',
+    `tcp://127.0.0.1:${port}?jms.watchTopicAdvisories=false`,
+    plugins === NARROW_RIGHTS ? LOGIN : {},
+  );
   return site;
 }
 
-async function start(counts: Counts, sets: readonly string[] = []) {
+async function start(counts: Counts, sets: readonly string[] = [], plugins?: string) {
   const [directory, port] = [await scratchDirectory('move'), await freePorts(2)];
   const [site, running] = await Promise.all([
-    startBroker(directory, port, counts),
+    startBroker(directory, port, counts, { plugins }),
     listeningPair(['openwire'], sets),
   ]);
   const file = {
@@ -92,6 +108,13 @@ test('a mover that is killed while both brokers have a batch leaves each message
   await first.result;
   expect(await site.step('browse', 'orders')).toEqual(sent);
   expect((await runMove(pair, file, '--back')).output).toMatch(/a move to the pair was interrupted/);
+  // 0.7.0 left no record of the name.
+  await pair
+    .client(active)
+    .post('/declared-queues', { type: 'delete', name: 'lockstep.move.receipts.lockstep.move' });
+  expect((await runMove(pair, file, '--receipts', 'other')).output).toMatch(
+    /Finish it with --receipts lockstep\.move\./,
+  );
   await site.step('receive', WILDCARD_QUEUE);
   await site.step('send', 'topic://VirtualTopic.news');
   expect(await runMove(pair, file)).toMatchObject({ code: 0 });
@@ -99,35 +122,73 @@ test('a mover that is killed while both brokers have a batch leaves each message
   await pair.client(active).post('/declared-queues', { type: 'purge', name: WILDCARD_QUEUE });
 
   const toPair = await lineThatFails(portsOf('openwire')[active === 'primary' ? 0 : 1] ?? 0);
-  const second = await startMove(pair, { ...file, lockstep: { url: toPair } }, '--back');
+  const second = await startMove(pair, { ...file, lockstep: { url: toPair }, receipts: 'spare' }, '--back');
   await pair.until('the batch', async () => ((await site.step('browse', 'orders')).length > 0 ? true : null));
   second.command.kill('SIGINT');
   expect((await second.result).output).toMatch(/^Interrupted\. .* run the command again/m);
   expect(await filledQueues(pair, active)).toEqual({ orders: [6, 0] });
-  expect(await runMove(pair, file, '--back')).toMatchObject({ code: 0 });
+  expect((await runMove(pair, file, '--back')).output).toMatch(/Finish it with --receipts spare\./);
+  expect(await runMove(pair, file, '--back', '--receipts', 'spare')).toMatchObject({ code: 0 });
   expect(await filledQueues(pair, active)).toEqual({});
+  const { queues } = await pair.client(active).get('/declared-queues', {});
+  expect(queues.map(({ name }) => name).join()).not.toMatch(/lockstep|spare/);
   expect(await site.step('receive', 'orders', { count: 6 })).toEqual(sent);
 });
 
-test("the move continues at ActiveMQ's slave, needs no advisories, and says that it has no counts", async () => {
-  const { pair, active, site, directory, port, file } = await start('none');
-  const slave = startBroker(directory, port + 1, 'advisories');
-  const sent = await site.step('send', 'orders', { count: 4_000, show: true });
+test("a user with only the site's own names moves them through a failover of each broker, without advisories or counts", async () => {
+  const started = await start('none', ['access.queueAdmin=rule', 'access.withoutRules=deny'], NARROW_RIGHTS);
+  const { pair, active, site, directory, port } = started;
+  const slave = startBroker(directory, port + 1, 'advisories', { plugins: NARROW_RIGHTS });
+  const request = { directory, hasCertificate: false, environment: {} };
+  const { access, moveFile } = await importActiveMq(join(directory, `${port}.xml`), request);
+  await writeFile(join(directory, 'access.yaml'), accessText(access, []));
+  expect(await pair.run('access add', active, [join(directory, 'access.yaml')])).toMatchObject({ code: 0 });
+  const [activemq, lockstep] = [started.file.activemq, started.file.lockstep].map((one) => ({
+    ...one,
+    ...LOGIN,
+  }));
+  const file = { ...parse(moveFile), activemq, lockstep, queues: ['shop.*'] };
+  const sent = await site.step('send', 'shop.orders', { count: 4_000, show: true });
+
+  expect((await runMove(pair, { activemq, lockstep }, '--dry-run')).output).toMatch(
+    /not authorized to read from: queue:\/\/lockstep\.move\)\. With --receipts/,
+  );
+  const { output: lacking } = await runMove(pair, { ...file, queues: undefined }, '--dry-run');
+  for (const expected of [
+    /the list of queues\n.*read from: topic:\/\/ActiveMQ\.Advisory\.Queue.*\n.*read from: queue:\/\/>.*\n.*under queues/,
+    /the scheduler\n.*write to: topic:\/\/ActiveMQ\.Scheduler\.Management/,
+    /retained MQTT messages.*read from: topic:\/\/>/,
+  ])
+    expect(lacking).toMatch(expected);
+
   const { result } = await startMove(pair, file);
-  await pair.until('a batch', async () => (await filledQueues(pair, active))['orders'] ?? null);
+  const movedAt = async (server: typeof active) =>
+    (await filledQueues(pair, server))['shop.orders']?.[0] ?? 0;
+  await pair.until('a batch', async () => (await movedAt(active)) || null);
+  pair.server(active).kill('SIGKILL');
+  const survivor = otherServer(active);
+  const before = await pair.until(
+    'the failover',
+    async () => (await movedAt(survivor).catch(() => 0)) || null,
+  );
+  await pair.until('a further batch', async () => (await movedAt(survivor)) > before || null);
   await site.kill();
   const { code, output } = await result;
   expect(code, output).toBe(5);
   expect(output.match(/^not complete.*/gm)).toEqual([
     "not complete: the comparison with ActiveMQ's own counts",
   ]);
-  expect(output).toMatch(/^lost the connection to ActiveMQ[^]*^Moved 4,000 messages to the pair/m);
+  expect(output).toMatch(
+    /^lost the connection to the pair[^]*^lost the connection to ActiveMQ[^]*^Moved 4,000 messages to the pair/m,
+  );
   expect(await runMove(pair, file, '--unchecked')).toEqual({
     code: 0,
     output: "Moved 0 messages to the pair. This was not compared with ActiveMQ's own counts.",
   });
-  await (await slave).step('connect', file.lockstep.url);
-  expect(await (await slave).step('receive', 'orders', { count: 4_000 })).toEqual(sent);
+  const { queues } = await pair.client(survivor).get('/declared-queues', {});
+  expect(queues.map(({ name }) => name)).toEqual(['shop.orders']);
+  await (await slave).step('connect', lockstep.url, LOGIN);
+  expect(await (await slave).step('receive', 'shop.orders', { count: 4_000 })).toEqual(sent);
 });
 
 test('what stays behind is named, and the rest moves', async () => {
@@ -149,8 +210,14 @@ test('what stays behind is named, and the rest moves', async () => {
   await site.step('connect', `tcp://127.0.0.1:${port}`);
   await site.step('send', 'busy', { count: 2 });
   await site.step('hold', 'busy', { count: 2 });
+  await site.step('hold', 'idle');
+  await site.step('send', 'DLQ.parked');
+  await site.step('send', 'topic://plant.setpoint', { 'ActiveMQ.Retain': true });
+  for (const [queue, use] of Object.entries({ few: 'other messages', idle: 'consumers' }))
+    expect((await runMove(pair, file, '--receipts', queue)).output).toContain(`it has ${use} in ActiveMQ`);
 
-  const { code, output } = await runMove(pair, file, '--timeout', '3s');
+  await pair.client(active).post('/declared-queues', { type: 'create', name: 'kept' });
+  const { code, output } = await runMove(pair, file, '--timeout', '3s', '--receipts', 'kept');
   expect(code, output).toBe(5);
   for (const expected of [
     /subscription all of billing\n {2}it has 30 messages\. To move it.*\n {2}ActiveMQ still counts 30 /,
@@ -158,12 +225,17 @@ test('what stays behind is named, and the rest moves', async () => {
     /queue busy\n {2}the broker does not deliver 2 of its messages/,
     /queue few\n {2}few is full.*\n {2}ActiveMQ still counts 2 messages/,
     /queue small\n {2}small is full/,
-    new RegExp(`queue mixed\\n {2}${/id=(\S+)/.exec(large)?.[1]}: .*messageSizeMax`),
+    /keeps 1 retained MQTT message, .*plant\/setpoint/,
+    /the queue kept stays empty in the pair/,
+    /^moved 1 message from the queue DLQ\.parked to DLQ\.parked/m,
+    new RegExp(
+      `queue mixed\\n {2}${/id=(\S+)/.exec(large)?.[1]}: .*messageSizeMax.*\\n {2}To give up a message`,
+    ),
     /scheduler\n {2}the job ID:.* for queue:\/\/reports: it repeats.*\n {2}ActiveMQ does not show 2 of/,
   ])
     expect(output).toMatch(expected);
   const moved = await filledQueues(pair, active);
-  expect(moved).toEqual({ few: [3, 0], mixed: [3, 0], small: [expect.any(Number), 0] });
+  expect(moved).toEqual({ 'DLQ.parked': [1, 0], few: [3, 0], mixed: [3, 0], small: [expect.any(Number), 0] });
   expect(bodies(await site.step('browse', 'few'))).toEqual(['m3', 'm4']);
   expect(await site.step('browse', 'small')).toHaveLength(12 - (moved['small']?.[0] ?? 0));
   expect(await site.step('browse', 'mixed')).toEqual([large]);
@@ -184,7 +256,7 @@ test('what stays behind is named, and the rest moves', async () => {
 test("the counts come from the master's JMX port, even after a failover", { tags: ['long'] }, async () => {
   const { pair, site, directory, port, file } = await start('jmx');
   const jmxPort = await freePorts(2);
-  const slave = startBroker(directory, port + 1, 'jmx', jmxPort + 1);
+  const slave = startBroker(directory, port + 1, 'jmx', { jmxPort: jmxPort + 1 });
   await site.step('connect', `tcp://127.0.0.1:${port}`, { clientId: 'billing:1' });
   await site.step('receive', 'topic://VirtualTopic.>', { durable: 'some, all', selector: 'n < 700' });
   for (const queue of [WILDCARD_QUEUE, 'Consumer.a.VirtualTopic.news']) await site.step('receive', queue);

@@ -28,7 +28,11 @@ const OBSTACLES: Readonly<Record<string, (detail: string) => string>> = {
   swapped: (side) => `${side}.url leads to the other kind of broker. Correct it in the file`,
   unfinished: (broker) =>
     `a move to ${broker} was interrupted, so some messages may be in both brokers. Run that move again first`,
+  receipts: (why) =>
+    `the queue for the receipts can't be used (${why}). With --receipts, name an unused queue that the user may create, read and write in both brokers`,
   refused: (detail) => detail,
+  denied: (detail) =>
+    `a permission is missing in ${detail}. Grant it, or put a user who has it into the file`,
   full: (queue) => `${queue} is full. Raise its limits, or let a consumer read it`,
   userId: (user) =>
     `the pair would replace the JMSXUserID of its messages. ${user === '' ? 'Set access.jmsxUserId to sender' : `Add ${user} to access.jmsxUserIdTrusted`}, and run lockstep apply`,
@@ -38,7 +42,7 @@ const OBSTACLES: Readonly<Record<string, (detail: string) => string>> = {
     `ActiveMQ does not show ${count} of its messages, because they have waited for longer than their time to live. Run the command again when they are due`,
   unlisted: (detail) => detail,
   uncounted: () =>
-    'ActiveMQ shows them only over JMX, or with its statistics plugin. Add the section jmx to the file (docs/reference/move.md#counts)',
+    'ActiveMQ shows them only over JMX, or with its statistics plugin to a user who may write to ActiveMQ.Statistics.>. Add the section jmx to the file (docs/reference/move.md#counts)',
   jmx: (detail) => `JMX failed at ${detail}. Check the section jmx in the file`,
 };
 

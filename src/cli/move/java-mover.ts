@@ -12,7 +12,7 @@ const DEBIAN_JARS = [
   ...['hawtbuf', 'slf4j-api'],
 ].map((name) => `/usr/share/java/${name}.jar`);
 /** After these, no other command could succeed. */
-const FINAL_OBSTACLES = ['unreachable', 'login', 'keys', 'swapped', 'unfinished'];
+const FINAL_OBSTACLES = ['unreachable', 'login', 'keys', 'swapped', 'unfinished', 'receipts'];
 const ERROR_CHARACTERS_MAX = 2_000;
 
 export type MoveTerms = Readonly<{
@@ -21,15 +21,17 @@ export type MoveTerms = Readonly<{
   /** The move counts as complete even without ActiveMQ's own counts. */
   mayBeUnchecked: boolean;
   timeoutMs: number;
+  /** The name of the queue for the receipts, in both brokers. */
+  receipts: string;
   activemqHome: string | undefined;
 }>;
 
 /**
  * `started`: the command starts, or starts again. `known`: so many messages had moved before an interruption. `space`: needs
- * the numbers of messages and bytes that a queue can take.
+ * the numbers of messages and bytes that a queue can take. `obstacle`: has the kind of the reason with which it ends.
  */
 export type MoverEvents = Partial<
-  Record<'started' | 'item' | 'moved' | 'known' | 'left', (words: string[]) => void> & {
+  Record<'started' | 'item' | 'moved' | 'known' | 'left' | 'obstacle', (words: string[]) => void> & {
     space: (queue: string) => Promise<readonly number[]>;
   }
 >;
@@ -98,6 +100,7 @@ export class JavaMover {
       const [first = '', second = ''] = words;
       if (event === 'done') return null;
       if (event === 'obstacle' && FINAL_OBSTACLES.includes(first)) throw stopped(obstacleText(first, second));
+      if (event === 'obstacle') events.obstacle?.(words);
       if (event === 'obstacle') return obstacleText(first, second);
       if (event === 'waiting') console.error(`lost the connection to ${first}; trying again`);
       if (event === 'space') this.#write((await events.space?.(first)) ?? UNLIMITED);
@@ -108,9 +111,11 @@ export class JavaMover {
   }
 
   /** Returns the items, or why there are none. */
-  async list(what: 'queues' | 'subscriptions' | 'counts'): Promise<string[][] | string> {
+  async list(
+    ...command: ['queues' | 'subscriptions' | 'counts' | 'retained'] | ['filledQueues', string]
+  ): Promise<string[][] | string> {
     const items: string[][] = [];
-    return (await this.run([what], { item: (words) => void items.push(words) })) ?? items;
+    return (await this.run(command, { item: (words) => void items.push(words) })) ?? items;
   }
 
   async close(): Promise<void> {

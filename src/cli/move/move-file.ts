@@ -35,13 +35,31 @@ const jmx = z.strictObject(
   'must be a section with addresses',
 );
 
+const RECEIPTS_FORM =
+  'must be the name of an ordinary queue, with at most 150 characters and without wildcards, spaces or any of + # , ? : $';
+
+/** Returns null if both brokers can have a queue of this name, and the pair also the longer names that the mover makes of it. */
+export const receiptsIssue = (name: string): string | null =>
+  /^(?!DLQ\.|ActiveMQ\.|temp\/|forward\/)[^*>+#,?:$\s\p{C}]{1,150}$/u.test(name) ? null : RECEIPTS_FORM;
+
+/** An `individualDeadLetterStrategy`: the dead letters of each queue that matches `of` are under its name with these additions. */
+const individual = z
+  .strictObject({ of: text.default('>'), prefix: text.default(''), suffix: text.default('') })
+  .refine(({ prefix, suffix }) => prefix + suffix !== '', 'needs a prefix or a suffix');
+
 const schema = z.strictObject({
   activemq: side,
   lockstep: side,
   jmx: jmx.optional(),
   queues: z.array(text, 'must be a list').optional(),
   wildcardQueues: z.array(text, 'must be a list').default([]),
-  deadLetters: z.array(text, 'must be a list').default([]),
+  receipts: text.refine((name) => receiptsIssue(name) === null, RECEIPTS_FORM).optional(),
+  deadLetters: z
+    .array(
+      z.union([text, individual], 'must be a name, or a section with of, prefix and suffix'),
+      'must be a list',
+    )
+    .default([]),
   subscriptions: z
     .array(z.strictObject({ clientId: text, name: text, user: text.optional() }), 'must be a list')
     .nullish(),

@@ -3,13 +3,12 @@ import { countText, countWithNoun, durationText, matchesActiveMqPattern } from '
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { UNLIMITED, type JavaMover, type MoveTerms } from './java-mover.ts';
 import type { MoveFile } from './move-file.ts';
+import { OwnQueues } from './own-queues.ts';
 import { lengthIn, type PairQueues } from './pair-queues.ts';
 
-/** The mover's own queue in both brokers. Those for the backlogs of subscriptions start with this name. */
-export const RECEIPTS = 'lockstep.move';
-export const isOwnQueue = (name: string): boolean => name === RECEIPTS || name.startsWith(`${RECEIPTS}.`);
-
 const LISTED_MAX = 100;
+const HOW_TO_DELETE =
+  "To give up a message or a job, delete it by its ID in ActiveMQ's web console or over JMX (docs/setup/from-activemq.md#what-cant-move)";
 const PROGRESS_MS = 5_000;
 
 /** `bytes`: only in a dry run. */
@@ -23,6 +22,7 @@ export const matchesAny = (patterns: readonly string[], name: string): boolean =
 export class MoveRun {
   readonly mover: JavaMover;
   readonly pair: PairQueues;
+  readonly own: OwnQueues;
   readonly file: MoveFile;
   readonly terms: MoveTerms;
   /** For each source, why messages stay there. A later attempt replaces the entry. */
@@ -40,6 +40,7 @@ export class MoveRun {
 
   constructor(mover: JavaMover, pair: PairQueues, file: MoveFile, terms: MoveTerms) {
     [this.mover, this.pair, this.file, this.terms] = [mover, pair, file, terms];
+    this.own = new OwnQueues(pair, terms.receipts);
     mover.onMoved = (words) => add(this.#arrived, words);
   }
 
@@ -48,7 +49,7 @@ export class MoveRun {
   }
 
   isChosen(queue: string): boolean {
-    return !isOwnQueue(queue) && (this.file.queues === undefined || matchesAny(this.file.queues, queue));
+    return !this.own.has(queue) && (this.file.queues === undefined || matchesAny(this.file.queues, queue));
   }
 
   /** Runs a command for one source, and prints its counts. `as`: the name under which its messages count. */
@@ -57,6 +58,7 @@ export class MoveRun {
     const moved = new Map<string, Amount>();
     let reasons: string[] = [];
     let known = 0;
+    let obstacleKind = '';
     const progress = progressOf(source, (this.sizes.get(source) ?? 0) - (this.#taken.get(source) ?? 0));
     const obstacle = await this.mover.run(command, {
       started: () => {
@@ -73,10 +75,15 @@ export class MoveRun {
         ),
       known: ([count]) => (known += Number(count)),
       left: ([message, why]) => void reasons.push(`${message}: ${why}`),
+      obstacle: ([kind = '']) => (obstacleKind = kind),
       space: async (queue) => (isDryRun ? UNLIMITED : this.#spaceIn(queue)),
     });
-    if (obstacle !== null) reasons.push(obstacle);
-    this.left.set(source, reasons);
+    const refused = reasons.length;
+    // A user needs no permission for a source that ActiveMQ counts as empty. The counts at the end check it again.
+    const isHarmless = obstacleKind === 'denied' && this.sizes.get(source) === 0;
+    if (obstacle !== null && !isHarmless) reasons.push(obstacle);
+    const advice = this.terms.isBack || refused === 0 ? [] : [HOW_TO_DELETE];
+    this.left.set(source, [...reasons, ...advice]);
     const messages = messagesIn(moved);
     this.#taken.set(source, (this.#taken.get(source) ?? 0) + messages + known);
     // ActiveMQ shows a browser only the start of a long queue.
@@ -94,6 +101,24 @@ export class MoveRun {
       console.log(`would move ${countWithNoun(unseen, 'further message')} from ${source}`);
     }
     return { messages, reasons };
+  }
+
+  /** Ends the connections, and deletes the mover's queues unless a later move needs them. `isComplete`: see Brokers.java. */
+  async finish(isComplete: boolean): Promise<void> {
+    const source = `the queue ${quoteClientId(this.terms.receipts)}`;
+    let receipts = 0;
+    const why = await this.mover.run(['finish', isComplete], {
+      started: () => (receipts = 0),
+      known: ([count]) => (receipts += Number(count)),
+      item: ([broker, refusal = '']) =>
+        console.error(
+          `warning: ${source} stays empty in ${broker}, which does not let the mover delete it: ${stripUnprintable(refusal)}`,
+        ),
+      left: ([broker, reason]) =>
+        void this.left.set(`${source} in ${broker}`, [`${reason}. Move them with another --receipts`]),
+    });
+    if (why !== null) this.left.set(source, [why]);
+    if (!this.terms.isDryRun) await this.own.delete(why !== null || receipts > 0);
   }
 
   /** Checks that each source has given what ActiveMQ counted at the start, and is empty by its counts at the end. */
@@ -126,7 +151,7 @@ export class MoveRun {
 
   /** A queue that refuses messages is worth waiting for if a consumer reads it. It also knows best which bytes fit. */
   async #spaceIn(queue: string): Promise<readonly number[]> {
-    if (isOwnQueue(queue) || queue.includes('://')) return UNLIMITED;
+    if (this.own.has(queue) || queue.includes('://')) return UNLIMITED;
     const { space, mayDrop, isRead } = await this.watch(queue);
     if (space === null || (isRead && !mayDrop)) return UNLIMITED;
     return [space.messages, mayDrop ? space.bytes : UNLIMITED[1]];

@@ -1,13 +1,14 @@
 /** The command `move`: takes the messages of a running ActiveMQ over, or gives them back. Source: docs/reference/move.md. */
-import type { Command } from 'commander';
+import { InvalidArgumentError, type Command } from 'commander';
 import { countWithNoun, type ServerName } from '../../base/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { MoveError, moveErrors, stopped } from './errors.ts';
 import { JavaMover } from './java-mover.ts';
-import { readMoveFile } from './move-file.ts';
-import { MoveRun, RECEIPTS } from './move-run.ts';
+import { readMoveFile, receiptsIssue } from './move-file.ts';
+import { MoveRun } from './move-run.ts';
+import { DEFAULT_RECEIPTS } from './own-queues.ts';
 import { PairQueues } from './pair-queues.ts';
 import { moveToActiveMq } from './to-activemq.ts';
 import { MoveToPair } from './to-pair.ts';
@@ -19,6 +20,7 @@ type MoveFlags = TargetOptions &
     back: boolean;
     unchecked: boolean;
     timeout: number;
+    receipts?: string;
     activemqHome?: string;
   }>;
 
@@ -32,6 +34,11 @@ export function addMoveCommand(program: Command): void {
     .option('--dry-run', 'check and count the messages, and move none', false)
     .option('--back', "move the pair's queues to ActiveMQ instead", false)
     .option('--unchecked', "succeed even if ActiveMQ's own counts are not available", false)
+    .option(
+      '--receipts <queue>',
+      `unused queue for the mover's receipts; default: that of the file, or ${DEFAULT_RECEIPTS}`,
+      parseReceipts,
+    )
     .option('--timeout <time>', 'maximum wait for a broker or a full queue', parseDuration, 60_000)
     .option(
       '--activemq-home <directory>',
@@ -40,11 +47,18 @@ export function addMoveCommand(program: Command): void {
     .action(move);
 }
 
+function parseReceipts(name: string): string {
+  const issue = receiptsIssue(name);
+  if (issue !== null) throw new InvalidArgumentError(`It ${issue}.`);
+  return name;
+}
+
 async function move(path: string, flags: MoveFlags): Promise<void> {
   const { back: isBack, dryRun: isDryRun, activemqHome } = flags;
   const timeoutMs = Math.min(Math.max(Math.ceil(flags.timeout), TIMEOUT_MS_MIN), TIMEOUT_MS_MAX);
-  const terms = { isBack, isDryRun, mayBeUnchecked: flags.unchecked, timeoutMs, activemqHome };
   const file = await readMoveFile(path);
+  const receipts = flags.receipts ?? file.receipts ?? DEFAULT_RECEIPTS;
+  const terms = { isBack, isDryRun, mayBeUnchecked: flags.unchecked, timeoutMs, receipts, activemqHome };
   const pair = new PairQueues(await serversOf(flags.on, flags), timeoutMs);
   await pair.all();
   const mover = new JavaMover(file, terms);
@@ -58,10 +72,12 @@ async function move(path: string, flags: MoveFlags): Promise<void> {
     });
   let isChecked = true;
   try {
+    await run.own.requireUsable();
     const why = await mover.run(['open']);
     if (why !== null) throw stopped(why);
-    if (!(await pair.all()).some(({ name }) => name === RECEIPTS))
+    if (!(await pair.all()).some(({ name }) => name === receipts))
       throw stopped('lockstep.url leads to another pair than this command. Correct it in the file');
+    if (!isDryRun) await run.own.record();
     if (isBack) await moveToActiveMq(run);
     else isChecked = await new MoveToPair(run).move();
   } finally {

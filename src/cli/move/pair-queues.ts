@@ -74,6 +74,14 @@ export class PairQueues {
     return null;
   }
 
+  async create(name: string): Promise<void> {
+    const exists = async () => (await this.all()).some((row) => row.name === name);
+    if (await exists()) return;
+    const created = await this.#send((client) => client.post('/declared-queues', { type: 'create', name }));
+    if (created.kind !== 'done' && !(await exists()))
+      throw stopped(`can't create the queue ${name}: ${created.why}`);
+  }
+
   /** Deletes those that have no messages, dead letters or consumers. */
   async deleteUnused(isMeant: (name: string) => boolean): Promise<void> {
     for (const { name, messages, deadLetters, readers } of await this.all())

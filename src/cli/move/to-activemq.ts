@@ -2,14 +2,14 @@
 import { countWithNoun, deadLetterQueueOf, isDeadLetterQueue } from '../../base/index.ts';
 import type { QueueRow } from '../queues/queue-requests.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { isOwnQueue, RECEIPTS, type MoveRun } from './move-run.ts';
+import type { MoveRun } from './move-run.ts';
 import { lengthIn } from './pair-queues.ts';
 
 const sourceOf = (queue: string): string => `the queue ${quoteClientId(queue)}`;
 
 /** Returns null if a client of ActiveMQ can read the queue under this name. */
-function whyNoWayBack({ name, origin }: QueueRow): string | null {
-  if (origin === 'subscription' || isOwnQueue(name))
+function whyNoWayBack({ name, origin }: QueueRow, { own }: MoveRun): string | null {
+  if (origin === 'subscription' || own.isForBacklog(name))
     return 'The backlog of a subscription has no way back. Let its program read it';
   if (name.includes('#')) return 'Delayed messages for topics have no way back';
   return /[,?]/.test(name)
@@ -18,15 +18,15 @@ function whyNoWayBack({ name, origin }: QueueRow): string | null {
 }
 
 export async function moveToActiveMq(run: MoveRun): Promise<void> {
-  const { mover, pair, terms, left } = run;
+  const { pair, own, terms, left } = run;
   const rows = (await pair.all()).filter(
     ({ name, messages, deadLetters }) =>
-      name !== RECEIPTS && messages + deadLetters > 0 && (run.isChosen(name) || isOwnQueue(name)),
+      messages + deadLetters > 0 && (run.isChosen(name) || own.isForBacklog(name)),
   );
   const counts = new Map<string, number>();
   for (const row of rows) {
     const { name, messages, deadLetters } = row;
-    const why = whyNoWayBack(row);
+    const why = whyNoWayBack(row, run);
     if (why !== null)
       left.set(sourceOf(name), [`it has ${countWithNoun(messages + deadLetters, 'message')}. ${why}`]);
     else
@@ -39,7 +39,7 @@ export async function moveToActiveMq(run: MoveRun): Promise<void> {
           (await run.transfer(sourceOf(queue), [queue === name ? 'queue' : 'deadLetters', queue])).messages,
         );
   }
-  await mover.run(['finish', true]);
+  await run.finish(true);
   const after = await pair.all();
   for (const [queue, moved] of counts) {
     const rest = lengthIn(after, queue) - (terms.isDryRun ? moved : 0);

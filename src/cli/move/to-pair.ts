@@ -1,14 +1,14 @@
 /** Moves the queues, dead letters, scheduled messages and chosen subscriptions of ActiveMQ to the pair. */
-import { createHash } from 'node:crypto';
-import { countWithNoun, deadLetterQueueOf } from '../../base/index.ts';
+import { countWithNoun, deadLetterQueueOf, isDeadLetterQueue, mqttTopicOf } from '../../base/index.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
-import { isOwnQueue, matchesAny, RECEIPTS, type MoveRun } from './move-run.ts';
+import { matchesAny, type MoveRun } from './move-run.ts';
 
 const QUEUE_LIST = 'the list of queues';
 const COUNTS = "the comparison with ActiveMQ's own counts";
 const SCHEDULER = 'the scheduler';
-/** ActiveMQ's own names, and those that have this meaning in the pair. */
-const DEAD_LETTERS = ['ActiveMQ.DLQ.>', 'DLQ.*.>'];
+/** The names that ActiveMQ's strategies use unless they are given others. */
+const DEAD_LETTERS = ['ActiveMQ.DLQ', 'ActiveMQ.DLQ.Queue.>', 'ActiveMQ.DLQ.Topic.>'];
+const NAMED_TOPICS_MAX = 20;
 
 const sourceOf = (queue: string): string => `the queue ${quoteClientId(queue)}`;
 const subscriptionText = (clientId: string, name: string): string =>
@@ -39,13 +39,18 @@ export class MoveToPair {
     const atStart = await this.#counts();
     if (atStart !== null) this.#run.sizes = atStart.sizes;
     const queues = await this.#queues(atStart);
-    for (const queue of queues.filter((one) => !this.#hasDeadLetters(one) && !existing.has(one))) {
+    for (const queue of queues.filter(
+      (one) => !this.#hasDeadLetters(one) && !isDeadLetterQueue(one) && !existing.has(one),
+    )) {
       const why = await mover.run(['create', queue]);
       if (why !== null)
         console.error(`warning: ${sourceOf(queue)} was not created in ${stripUnprintable(why)}`);
     }
     await this.#moveStored(queues);
-    if (file.queues?.includes('>') ?? true) await this.#run.transfer(SCHEDULER, ['scheduled']);
+    if (file.queues?.includes('>') ?? true) {
+      await this.#moveScheduled();
+      await this.#nameRetained();
+    }
     // Meanwhile, scheduled messages may have become due, and others may have expired.
     if (!terms.isDryRun) {
       await this.#moveStored(await this.#queues(await this.#counts()));
@@ -53,12 +58,38 @@ export class MoveToPair {
       if (atEnd !== null) this.#run.compareSizes(atEnd.sizes);
     }
     const isComplete = [...left].every(([source, { length }]) => length === 0 || source === SCHEDULER);
-    await mover.run(['finish', isComplete]);
+    await this.#run.finish(isComplete);
     await (terms.isDryRun ? this.#run.compareSpace() : this.#run.compareCounts(this.#unfinished));
-    await pair.deleteUnused((name) =>
-      terms.isDryRun ? !existing.has(name) && queues.includes(name) : isOwnQueue(name),
-    );
+    if (terms.isDryRun)
+      await pair.deleteUnused(
+        (name) => !existing.has(name) && (queues.includes(name) || this.#run.own.isForBacklog(name)),
+      );
     return this.#isChecked;
+  }
+
+  async #moveScheduled(): Promise<void> {
+    const { reasons } = await this.#run.transfer(SCHEDULER, ['scheduled']);
+    if (reasons.some((one) => one.includes('ActiveMQ.Scheduler.Management')))
+      this.#run.left.set(SCHEDULER, [
+        ...reasons,
+        'If no message is scheduled, list your queues under queues in the file, which leaves the scheduler out',
+      ]);
+  }
+
+  /** They are not moved, because the pair's subscriptions would get each of them as a new message. */
+  async #nameRetained(): Promise<void> {
+    const rows = await this.#run.mover.list('retained');
+    if (typeof rows === 'string')
+      return console.error(
+        `warning: if ActiveMQ has retained MQTT messages, they stay there. They can't be listed: ${stripUnprintable(rows)}`,
+      );
+    if (rows.length === 0) return;
+    const topics = rows
+      .slice(0, NAMED_TOPICS_MAX)
+      .map(([name = '']) => quoteClientId(mqttTopicOf(name, 'activemq') ?? name));
+    console.error(
+      `warning: ActiveMQ keeps ${countWithNoun(rows.length, 'retained MQTT message')}, which the mover does not move. Publish to these topics of the pair again: ${topics.join(', ')}${rows.length > topics.length ? ' and others' : ''}`,
+    );
   }
 
   async #counts(): Promise<Counts | null> {
@@ -77,6 +108,7 @@ export class MoveToPair {
     const [queues, sizes] = [new Array<string>(), new Map<string, number>()];
     for (const [size, name = '', clientId = ''] of rows) {
       if (clientId !== '') sizes.set(subscriptionText(clientId, name), Number(size));
+      else if (name === '') sizes.set(SCHEDULER, 0);
       else if (this.#run.isChosen(name)) {
         queues.push(name);
         sizes.set(sourceOf(name), Number(size));
@@ -86,21 +118,34 @@ export class MoveToPair {
   }
 
   #hasDeadLetters(queue: string): boolean {
-    return matchesAny([...DEAD_LETTERS, ...this.#run.file.deadLetters], queue);
+    return [...DEAD_LETTERS, ...this.#run.file.deadLetters].some((entry) => {
+      if (typeof entry === 'string') return matchesAny([entry], queue);
+      const { of, prefix, suffix } = entry;
+      const origin = queue.slice(prefix.length, queue.length - suffix.length);
+      return origin !== '' && queue === prefix + origin + suffix && matchesAny([of], origin);
+    });
+  }
+
+  /** Without counts, it tries the advisories, and then browses each pattern, which needs only the permission for that. */
+  async #listQueues(): Promise<string[]> {
+    const { mover, file, left } = this.#run;
+    const announced = await mover.list('queues');
+    if (typeof announced !== 'string') return announced.flat();
+    const [names, reasons] = [new Array<string>(), new Array<string>()];
+    for (const pattern of file.queues ?? ['>']) {
+      const found = hasWildcard(pattern) ? await mover.list('filledQueues', pattern) : [[pattern]];
+      if (typeof found === 'string') reasons.push(found);
+      else names.push(...found.flat());
+    }
+    const advice =
+      'Or list the names or patterns that the user may read under queues in the file, such as shop.>';
+    left.set(QUEUE_LIST, reasons.length === 0 ? [] : [announced, ...reasons, advice]);
+    return names;
   }
 
   /** Those with a wildcard come late, because they would deliver the messages of others. All may add to the dead letters. */
   async #queues(counts: Counts | null): Promise<string[]> {
-    const { mover, file, left } = this.#run;
-    const listed = counts?.queues ?? (await mover.list('queues'));
-    if (typeof listed === 'string' && (file.queues?.some(hasWildcard) ?? true))
-      left.set(QUEUE_LIST, [`it is not available (${listed}). Name each queue under queues in the file`]);
-    const names = [
-      ...(typeof listed === 'string'
-        ? (file.queues ?? []).filter((one) => !hasWildcard(one))
-        : listed.flat()),
-      ...file.wildcardQueues,
-    ];
+    const names = [...(counts?.queues ?? (await this.#listQueues())), ...this.#run.file.wildcardQueues];
     const rank = (queue: string): number => (this.#hasDeadLetters(queue) ? 2 : Number(hasWildcard(queue)));
     return [...new Set(names)].filter((one) => this.#run.isChosen(one)).sort((a, b) => rank(a) - rank(b));
   }
@@ -146,16 +191,12 @@ export class MoveToPair {
     const wanted = { clientId, name, user, topic, selector: selector || null, isNoLocal: noLocal === 'true' };
     const created = await pair.subscribe({ ...wanted, dryRun: terms.isDryRun });
     if (created.kind !== 'done') return void left.set(source, [created.why]);
-    const { queue } = created;
-    if (terms.isDryRun || queue === null) {
-      await this.#run.transfer(
-        source,
-        ['subscription', ...words, RECEIPTS],
-        queue ?? `subscription#${clientId}#${name}`,
-      );
+    const queue = created.queue ?? `subscription#${clientId}#${name}`;
+    const through = this.#run.own.forBacklog(queue);
+    if (terms.isDryRun) {
+      await this.#run.transfer(source, ['subscription', ...words, through], queue);
       return;
     }
-    const through = `${RECEIPTS}.${createHash('sha256').update(queue).digest('hex').slice(0, 16)}`;
     await this.#run.watch(queue);
     const { reasons } = await this.#run.transfer(source, ['subscription', ...words, through], queue);
     const why =
@@ -169,7 +210,7 @@ export class MoveToPair {
   async #countBacklog(source: string, words: readonly string[]): Promise<void> {
     const [clientId, name] = words;
     let count = 0;
-    const why = await this.#run.mover.run(['countSubscription', ...words, RECEIPTS], {
+    const why = await this.#run.mover.run(['countSubscription', ...words, this.#run.terms.receipts], {
       started: () => (count = 0),
       moved: ([, messages]) => (count += Number(messages)),
       left: () => (count += 1),

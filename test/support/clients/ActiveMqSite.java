@@ -90,7 +90,7 @@ public class ActiveMqSite {
       message.setJMSType("order");
       message.setJMSCorrelationID("c" + n);
       message.setJMSReplyTo(new ActiveMQQueue("replies"));
-      for (String key : options.keySet()) if (key.matches("_?AMQ_.*|JMSX.*")) message.setStringProperty(key, options.get(key));
+      for (String key : options.keySet()) if (key.matches("_?AMQ_.*|JMSX.*|ActiveMQ.*")) message.setStringProperty(key, options.get(key));
       boolean isPersistent = !options.containsKey("mixed") || n % 3 != 1;
       producer.send(message, isPersistent ? DeliveryMode.PERSISTENT : DeliveryMode.NON_PERSISTENT, number("priority", 4), number("ttl", 0));
       if (options.containsKey("show")) show(message);

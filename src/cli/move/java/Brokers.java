@@ -51,20 +51,27 @@ class Brokers {
     try {
       source = connect(sourceSide, CLIENT_ID, null);
       target = connect(targetSide, CLIENT_ID, targetSide.isPair ? bridgeInfo() : null);
-      if (!wereOpen && Receipts.areOpenAt(source)) throw new Obstacle(Obstacle.Kind.unfinished, sourceSide.title);
+      // ActiveMQ comes first, so that a name that it refuses leaves no queue in the pair.
+      if (!wereOpen) for (Link link : isBack ? List.of(target, source) : List.of(source, target)) new ReceiptQueue(link, receipts.queue).requireUnused();
+      if (!wereOpen && receipts.areOpenAt(source)) throw new Obstacle(Obstacle.Kind.unfinished, sourceSide.title);
       receipts.load(target);
       wereOpen = true;
     } catch (Obstacle obstacle) {
       close();
       if (wereOpen && obstacle.kind == Obstacle.Kind.connected) throw new IOException(obstacle.getMessage());
+      if (obstacle.kind == Obstacle.Kind.denied) throw new Obstacle(Obstacle.Kind.receipts, obstacle.getMessage());
       throw obstacle;
     }
   }
 
-  /** `isComplete`: no queue or subscription has messages that the scheduler may have delivered meanwhile. */
-  void finish(boolean isComplete) throws Exception {
-    if (receipts.areSettled(isComplete)) Receipts.removeQueue(target);
-    if (Receipts.readAll(source).isEmpty()) Receipts.removeQueue(source);
+  /** `isComplete`: no queue or subscription has messages that the scheduler may have delivered meanwhile. Reports the receipts that a later move needs. */
+  void finish(Parent parent, boolean isComplete) throws Exception {
+    parent.write("started");
+    for (Link link : List.of(target, source)) {
+      ReceiptQueue queue = new ReceiptQueue(link, receipts.queue);
+      if (link == target ? receipts.areSettled(isComplete) : queue.receipts.isEmpty()) queue.discard(parent);
+      else parent.write("known", queue.receipts.size());
+    }
     source.logOut();
     target.logOut();
     close();

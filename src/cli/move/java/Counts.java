@@ -8,7 +8,8 @@ import org.apache.activemq.command.*;
 
 /**
  * Reads ActiveMQ's own numbers of messages. Only these show every queue, because that of a virtual topic with a wildcard in its
- * name has no advisory. A row has the number, and then a queue's name, or a subscription's name and client ID.
+ * name has no advisory. A row has the number, and then a queue's name, or a subscription's name and client ID. A row
+ * with an empty name says that ActiveMQ has no scheduler.
  */
 class Counts {
   private static final long PLUGIN_MS = 1_000;
@@ -46,8 +47,9 @@ class Counts {
         List<Object[]> rows = rowsOf(beans, broker, "Queues", "QueueSize", "Name");
         for (String list : List.of("DurableTopicSubscribers", "InactiveDurableTopicSubscribers"))
           rows.addAll(rowsOf(beans, broker, list, "PendingQueueSize", "SubscriptionName", "ClientId"));
+        if (beans.getAttribute(broker, "JMSJobScheduler") == null) rows.add(new Object[] { 0, "" });
         // The mover's own queue always exists.
-        if (rows.stream().anyMatch(row -> Receipts.QUEUE.getPhysicalName().equals(row[1]))) return rows;
+        if (rows.stream().anyMatch(row -> parent.setting("receipts").equals(row[1]))) return rows;
         throw new IOException("it hides queues, for example with suppressMBean");
       }
     }

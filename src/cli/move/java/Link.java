@@ -92,7 +92,7 @@ class Link extends DefaultTransportListener implements AutoCloseable {
 
   void await(FutureResponse future) throws IOException, Obstacle {
     Throwable refusal = refusalOf(future);
-    if (refusal != null) throw new Obstacle(Obstacle.Kind.refused, side.title + ": " + Obstacle.textOf(refusal));
+    if (refusal != null) throw Obstacle.of(side, refusal);
   }
 
   void call(Command command) throws IOException, Obstacle {

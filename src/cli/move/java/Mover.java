@@ -56,7 +56,13 @@ public class Mover {
       case "open":
         return;
       case "queues":
-        for (String name : Inventory.queues(brokers.source)) parent.write("item", name);
+        for (String name : Inventory.announcedQueues(brokers.source, brokers.receipts.queue)) parent.write("item", name);
+        return;
+      case "filledQueues":
+        for (String name : Inventory.filledQueues(brokers.source, words.get(0))) parent.write("item", name);
+        return;
+      case "retained":
+        for (String name : Inventory.retainedTopics(brokers.source)) parent.write("item", name);
         return;
       case "subscriptions":
         for (ConsumerInfo one : Inventory.subscriptions(brokers.sourceSide)) {
@@ -89,7 +95,7 @@ public class Mover {
         }
         return;
       case "finish":
-        brokers.finish(Boolean.parseBoolean(words.get(0)));
+        brokers.finish(parent, Boolean.parseBoolean(words.get(0)));
         return;
       default:
         throw new IllegalArgumentException(verb);

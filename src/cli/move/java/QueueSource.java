@@ -64,7 +64,8 @@ class QueueSource extends Source {
     copy.setDestination(queueOf(copy));
     removeSchedule(copy);
     if (brokers.isBack) addressBack(copy);
-    else if (!hasDeadLetters) hasSeenFailure |= copy.getProperty("dlqDeliveryFailureCause") != null && origin != null && !origin.equals(queue);
+    else if (!hasDeadLetters) hasSeenFailure |= copy.getProperty("dlqDeliveryFailureCause") != null && origin != null && !origin.equals(queue)
+        && !queue.getPhysicalName().equals(DEAD_LETTERS + origin.getPhysicalName());
     else if (origin != null && origin.isQueue() && !origin.isTemporary() && !origin.isComposite()) {
       // Without its queue, a dead letter could not return.
       if (created.add(origin)) brokers.target.refusalOf(brokers.target.start(new DestinationInfo(brokers.target.id, DestinationInfo.ADD_OPERATION_TYPE, origin)));

@@ -1,4 +1,3 @@
-import java.io.IOException;
 import java.util.*;
 import org.apache.activemq.command.*;
 
@@ -7,8 +6,8 @@ import org.apache.activemq.command.*;
  * stays until the source has removed them. So after any interruption, a message that a receipt lists has already moved.
  */
 class Receipts {
-  static final ActiveMQQueue QUEUE = new ActiveMQQueue("lockstep.move");
-  private static final String SOURCE = "source", PROBE_USER = "another user";
+  private static final String PROBE_USER = "another user";
+  private static final long PROBE_MS = 10_000, TAKE_MS = 2_000;
 
   static class Receipt {
     final String id, source;
@@ -28,6 +27,7 @@ class Receipts {
     }
   }
 
+  final ActiveMQQueue queue;
   /** The JMSXUserID that the target gives to all messages; null if it removes them. Valid unless `keepsUserIds`. */
   String forcedUserId;
   boolean keepsUserIds;
@@ -42,6 +42,7 @@ class Receipts {
 
   Receipts(Parent parent) {
     this.parent = parent;
+    queue = new ActiveMQQueue(parent.setting("receipts"));
   }
 
   /** First commits an empty receipt, which the target stores after all commits of earlier connections. */
@@ -51,13 +52,16 @@ class Receipts {
     target.await(target.send(messageOf(probe), null));
     open.clear();
     byKey.clear();
-    for (Message message : readAll(target)) {
+    List<Message> stored = new ReceiptQueue(target, queue).receipts;
+    // Whatever has taken this receipt would also take those that prevent duplicates.
+    if (!ReceiptQueue.take(target, queue, probe.id, Math.max(PROBE_MS, target.side.timeoutMs)))
+      throw ReceiptQueue.inUse(target, "consumers, or does not deliver its messages,");
+    for (Message message : stored) {
       Receipt receipt = receiptIn(message);
       if (receipt.id.equals(probe.id)) {
         forcedUserId = message.getUserID();
         keepsUserIds = PROBE_USER.equals(forcedUserId);
-      }
-      add(inDoubt != null && receipt.id.equals(inDoubt.id) ? inDoubt : receipt);
+      } else add(inDoubt != null && receipt.id.equals(inDoubt.id) ? inDoubt : receipt);
     }
     inDoubt = null;
     forgetSettled();
@@ -108,54 +112,33 @@ class Receipts {
   private void forgetSettled() throws Exception {
     for (Receipt receipt : new ArrayList<>(open)) {
       if (!receipt.keys.isEmpty()) continue;
-      ConsumerInfo info = target.consumerOf(QUEUE, 1);
-      info.setSelector("JMSCorrelationID = '" + receipt.id + "'");
-      try (Link.Reader reader = target.read(info)) {
-        Message message = reader.next(2_000);
-        if (message != null) reader.remove(List.of(message));
-      }
+      ReceiptQueue.take(target, queue, receipt.id, TAKE_MS);
       open.remove(receipt);
       byKey.values().removeIf(one -> one == receipt);
     }
   }
 
   /** Returns true if a move to this broker may have left messages at both. */
-  static boolean areOpenAt(Link link) throws Exception {
-    for (Message message : readAll(link)) {
+  boolean areOpenAt(Link link) throws Exception {
+    for (Message message : new ReceiptQueue(link, queue).receipts) {
       Receipt receipt = receiptIn(message);
       if (!receipt.keys.isEmpty() && !receipt.isForScheduled()) return true;
     }
     return false;
   }
 
-  static List<Message> readAll(Link link) throws Exception {
-    List<Message> messages = new ArrayList<>();
-    try (Link.Reader browser = link.browse(QUEUE, 100)) {
-      for (Message message; (message = browser.next(100)) != null; )
-        if (message instanceof ActiveMQTextMessage && message.getProperty(SOURCE) != null) messages.add(message);
-    }
-    return messages;
-  }
-
-  /** The broker may refuse, for example if an operator has created the queue. Its receipts then match no message. */
-  static void removeQueue(Link link) throws IOException {
-    link.refusalOf(link.start(new DestinationInfo(link.id, DestinationInfo.REMOVE_OPERATION_TYPE, QUEUE)));
-  }
-
-  private static Message messageOf(Receipt receipt) throws Exception {
+  private Message messageOf(Receipt receipt) throws Exception {
     ActiveMQTextMessage message = new ActiveMQTextMessage();
-    message.setDestination(QUEUE);
+    message.setDestination(queue);
     message.setPersistent(true);
     message.setCorrelationId(receipt.id);
     message.setUserID(PROBE_USER);
-    message.setProperty(SOURCE, receipt.source);
+    message.setProperty(ReceiptQueue.SOURCE, receipt.source);
     message.setText(String.join(" ", receipt.keys));
     return message;
   }
 
   private static Receipt receiptIn(Message message) throws Exception {
-    List<String> keys = new ArrayList<>(List.of(Objects.toString(((ActiveMQTextMessage) message).getText(), "").split(" ")));
-    keys.remove("");
-    return new Receipt(message.getCorrelationId(), message.getProperty(SOURCE).toString(), keys);
+    return new Receipt(message.getCorrelationId(), message.getProperty(ReceiptQueue.SOURCE).toString(), ReceiptQueue.keysIn(message));
   }
 }

@@ -101,6 +101,9 @@ class Transfer {
     if (!brokers.isBack && !receipts.keepsUserIds && copy.getUserID() != null && !copy.getUserID().equals(receipts.forcedUserId))
       throw new Obstacle(Obstacle.Kind.userId, Objects.toString(brokers.targetSide.user, ""));
     String why = source.address(copy);
+    String own = receipts.queue.getPhysicalName();
+    if (why == null && !(source instanceof SubscriptionSource) && List.of(own, "DLQ." + own).contains(item.target()))
+      why = "it belongs to the queue of the receipts, which the mover deletes. Name an unused one with --receipts";
     if (why != null) leave(item, why);
     copy.setOriginalTransactionId(null);
     copy.setRedeliveryCounter(0);
