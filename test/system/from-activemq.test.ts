@@ -5,9 +5,11 @@
  * @module-tag integration
  */
 import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { otherServer, SERVERS } from '../../src/base/index.ts';
 import {
   authorizationXml,
@@ -169,10 +171,10 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
 
   const login = { ...stores('admin'), keyStorePassword: STORE_PASSWORD, trustStorePassword: STORE_PASSWORD };
   const file = {
+    ...parse(await readFile(join(made, 'move.yaml'), 'utf8')),
     activemq: { url: urlOf('ssl', ...ofActiveMq), ...login },
     lockstep: { url: urlOf('ssl', ...ofPair), ...login, trustStore: join(pair.home, 'made', 'broker.crt') },
     jmx: site.jmx,
-    deadLetters: ['invoices.*.dead'],
     subscriptions: [
       { clientId: 'billing', name: 'north', user: 'ann' },
       { clientId: 'reports', name: 'all', user: 'bob' },

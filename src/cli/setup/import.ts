@@ -39,7 +39,7 @@ export function addImportCommand(program: Command): void {
 async function fromActiveMq(conf: string, options: ImportOptions): Promise<void> {
   const { tls } = await savedProfileOf('primary', { ...options, set: [] });
   const directory = resolve(options.directory);
-  const { files, report, ...imported } = await importActiveMq(resolve(conf), {
+  const { files, moveFile, report, ...imported } = await importActiveMq(resolve(conf), {
     directory,
     hasCertificate: tls.certificateFile !== '',
     environment: process.env,
@@ -48,10 +48,11 @@ async function fromActiveMq(conf: string, options: ImportOptions): Promise<void>
   await writeImport(imported, options, {
     broker: 'ActiveMQ',
     conf,
-    files: [...files, reportFile],
+    files: [...files, reportFile, { path: join(directory, 'move.yaml'), text: moveFile }],
     notes: report.differences,
     remarks: [
       `${reportFile.path} also lists what was translated, and what is not needed.`,
+      `For lockstep move, add the URLs and logins to ${join(directory, 'move.yaml')}.`,
       ...(files.length === 0
         ? []
         : [`Both machines need these files at the same path: ${files.map(({ path }) => path).join(', ')}`]),

@@ -10,13 +10,16 @@ import { ImportContext, type ImportRequest } from './context.ts';
 import { accountForRest, unknownGuards } from './leftovers.ts';
 import { importPairLimits } from './limits.ts';
 import { importLogins } from './logins.ts';
-import { reportMoveNeeds } from './move-needs.ts';
+import { importMoveNeeds } from './move-needs.ts';
+import { importNetworkConnectors } from './network-connectors.ts';
 import { importPolicies } from './policies.ts';
 import { Report, type ReportText } from './report.ts';
 import { readSpringFiles } from './spring.ts';
 import { importDestinations } from './virtual-destinations.ts';
 
-type ActiveMqImport = ImportedBroker & Pick<ImportContext, 'files'> & Readonly<{ report: ReportText }>;
+type ActiveMqImport = ImportedBroker &
+  Pick<ImportContext, 'files'> &
+  Readonly<{ moveFile: string; report: ReportText }>;
 
 /** `path`: of an activemq.xml, its directory, or the directory above `conf`. Writes nothing. Throws a `SetupError` if there is no broker. */
 export async function importActiveMq(path: string, request: ImportRequest): Promise<ActiveMqImport> {
@@ -38,7 +41,8 @@ export async function importActiveMq(path: string, request: ImportRequest): Prom
   importPolicies(context);
   importBroker(context);
   importPairLimits(context, protocols.has('mqtt'));
-  reportMoveNeeds(context, connectors, access.rules);
+  await importNetworkConnectors(context);
+  const moveFile = importMoveNeeds(context, connectors, access.rules);
   context.set('access', { withoutRules: access.rules.length > 0 ? 'deny' : 'allow' });
   for (const root of roots) accountForRest(root);
   return {
@@ -47,6 +51,7 @@ export async function importActiveMq(path: string, request: ImportRequest): Prom
     sections: context.sections,
     access,
     files: context.files,
+    moveFile,
     report: report.text(),
   };
 }

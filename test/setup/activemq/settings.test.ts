@@ -1,5 +1,6 @@
 /** What ActiveMQ's connectors, destinations and policies become. Source: docs/reference/import-activemq.md. */
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import {
   authorizationXml,
   brokerXml,
@@ -74,11 +75,61 @@ test('the report says what the move will lack', async () => {
     return losses.match(/needs OpenWire|retained|no entry covers/g) ?? [];
   };
   expect(await lacks('tcp://0.0.0.0:1', '>')).toEqual([]);
-  expect(await lacks('mqtt://0.0.0.0:1', 'shop.>')).toEqual([
-    'needs OpenWire',
-    'retained',
-    'no entry covers',
-  ]);
+  expect(await lacks('mqtt://0.0.0.0:1', 'shop.>')).toEqual(['needs OpenWire', 'retained']);
+  expect(await lacks('tcp://0.0.0.0:1', 'shop.orders')).toEqual(['no entry covers']);
+});
+
+test('the file of the move has a queue for receipts that one group may use, and the names of dead letters', async () => {
+  const entries = `<authorizationEntry queue="hr.>" read="hr" write="shop" admin="shop"/>
+    <authorizationEntry queue="shop.>" read="shop" write="shop"/><authorizationEntry queue="*.eu.*" admin="shop"/>`;
+  const policy = (queue: string, strategy: string): string =>
+    `<policyEntry queue="${queue}"><deadLetterStrategy>${strategy}</deadLetterStrategy></policyEntry>`;
+  const { moveFile, losses, differences } = await imported(
+    `<plugins>${LOGINS}${authorizationXml(entries)}</plugins>${policiesXml(
+      policy('shop.>', '<individualDeadLetterStrategy queuePrefix="DLQ_"/>') +
+        policy(
+          '>',
+          '<sharedDeadLetterStrategy><deadLetterQueue><queue physicalName="failed"/></deadLetterQueue></sharedDeadLetterStrategy>',
+        ),
+    )}`,
+    'useJmx="false" schedulerSupport="true"',
+  );
+  expect(parse(moveFile)).toMatchObject({
+    receipts: 'shop.eu.lockstep-move',
+    deadLetters: [{ of: 'shop.>', prefix: 'DLQ_', suffix: '' }, 'failed'],
+  });
+  expect(differences).toMatch(/needs --unchecked[^]*Run it as a member of shop/);
+  expect(losses).toMatch(/can't list the queues[^]*read ActiveMQ\.DLQ[^]*Scheduler\.Management/);
+});
+
+test('the static queues of a network connector become forwards that are off, and the rest is reported', async () => {
+  const { sections, files, losses, report } = await imported(
+    `<networkConnectors>
+      <networkConnector uri="masterslave:(ssl://ann:hunter2@a:61617?password=hunter2, ssl://b:61617)" userName="ann" password="hunter2" duplex="true">
+        <staticallyIncludedDestinations><queue physicalName="ORDERS.EU,ORDERS-EU,stock.>,hr.pay"/><topic physicalName="prices"/></staticallyIncludedDestinations>
+        <excludedDestinations><queue physicalName="hr.>"/></excludedDestinations>
+      </networkConnector>
+      <networkConnector uri="multicast://default"><staticallyIncludedDestinations><queue physicalName="a"/></staticallyIncludedDestinations></networkConnector>
+    </networkConnectors>`,
+  );
+  const common = { enabled: false, to: ['amqps://a:5671', 'amqps://b:5671'], user: 'ann' };
+  expect(sections['forwards']).toEqual({
+    'bridge-orders-eu': {
+      ...common,
+      from: '$queue/ORDERS.EU',
+      passwordFile: '/new/bridge-orders-eu-password',
+    },
+    'bridge-orders-eu-2': {
+      ...common,
+      from: '$queue/ORDERS-EU',
+      passwordFile: '/new/bridge-orders-eu-2-password',
+    },
+  });
+  expect(files.map(({ text }) => text)).toEqual(['hunter2\n', 'hunter2\n']);
+  expect(losses).toMatch(
+    /forwards\.bridge-orders-eu\.enabled: true[^]*queue stock\.> has no[^]*topic prices has no[^]*other destinations[^]*duplex[^]*:8: networkConnector: no messages pass/,
+  );
+  expect(report.whole).not.toContain('hunter2');
 });
 
 test('connectors become listeners, and their options limits', async () => {
