@@ -16,7 +16,7 @@ export function forwardLines(
   const listings = Object.values(both).flatMap((listing) => listing ?? []);
   const names = [...new Set(listings.flatMap(({ forwards }) => forwards.map(({ name }) => name)))].sort();
   if (names.length === 0)
-    return ['the profile has no forwards; docs/features/forwards.md shows how to add one'];
+    return ['the profile has no forward that is enabled; docs/features/forwards.md shows how to add one'];
   const width = Math.max(...names.map(({ length }) => length));
   const rowIn = (listing: ForwardsListing | null | undefined, name: string): ForwardRow | null =>
     listing?.forwards.find((one) => one.name === name) ?? null;

@@ -78,7 +78,7 @@ test('the standby says what would stop after a takeover', () => {
   ]);
   expect(forwardLines({ primary: null, secondary }, at(9, 0))[1]).toBe('x      no server is active');
   expect(forwardLines({ primary: null, secondary: null }, 0)).toEqual([
-    'the profile has no forwards; docs/features/forwards.md shows how to add one',
+    'the profile has no forward that is enabled; docs/features/forwards.md shows how to add one',
   ]);
 });
 
