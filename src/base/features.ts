@@ -29,6 +29,8 @@ export const FEATURE_FORMATS = {
   queueGrants: 6,
   /** Prepared XA branches, and their outcomes. */
   xa: 7,
+  /** Dead letters in a queue of any name, which may be shared. */
+  namedDeadLetterQueues: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURE_FORMATS;

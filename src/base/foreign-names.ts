@@ -33,7 +33,10 @@ const DOUBTFUL_FOR_QUEUES: readonly Form[] = [
     /^(?:\/|(?:jms|java|queue|topic|BURL|ADDR):|jms\.(?:queue|topic)\.|dynamic(?:Queues|Topics)\/)/i,
     'its prefix is read as part of the name. Remove it, unless all clients write it',
   ],
-  [/^ActiveMQ\.DLQ$|\/\$DeadLetterQueue$/i, 'no dead letters go there. Those of a queue are in DLQ.<name>'],
+  [
+    /^ActiveMQ\.DLQ$|\/\$DeadLetterQueue$/i,
+    'the dead letters of a queue are in DLQ.<name>, unless its setting deadLetterQueue names another',
+  ],
   [/\/Subscriptions\//i, 'it is not a subscription of a topic. Use a shared durable subscription'],
 ];
 

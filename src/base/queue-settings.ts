@@ -2,9 +2,10 @@
  * The settings of a queue. The profile's keys, the API's schemas, the flags of `queue create` and `set`, and the web
  * console's form all derive from this table. Each reaches the broker in the queue's policy: see core/broker/queues/queue-policy.ts.
  */
+import { OWN_DEAD_LETTER_QUEUE } from './dead-letter-queue.ts';
 import { newestFeature, type Feature } from './features.ts';
 import { countText, profileSizeText, profileTimeText } from './format.ts';
-import { choice, count, flag, milliseconds, size, type AnyOption, type ValuesOf } from './option.ts';
+import { choice, count, flag, milliseconds, size, text, type AnyOption, type ValuesOf } from './option.ts';
 
 const GIB = 1024 ** 3;
 
@@ -62,6 +63,14 @@ export const QUEUE_SETTINGS = {
       20,
       'Number of its own failures after which a message becomes a dead letter. docs/reference/queues.md says what counts as one. 0: never.',
       { min: 0, max: 65_535 },
+    ),
+  ),
+  deadLetterQueue: setting(
+    'Queue for its dead letters',
+    'namedDeadLetterQueues',
+    text(
+      OWN_DEAD_LETTER_QUEUE,
+      "Queue that gets the dead letters, such as ActiveMQ.DLQ for all. A * stands for the queue's own name. Its first use changes the format of the stores.",
     ),
   ),
   redeliveryDelay: setting(

@@ -10,6 +10,7 @@ import { checkCertificateUsers } from '../runtime/access/options.ts';
 import {
   checkVirtualTopics,
   withVirtualTopics,
+  checkPatterns,
   checkQueues,
   limitWarnings,
   patternWarnings,
@@ -193,7 +194,7 @@ function queueIssues(source: ProfileSource): ProfileIssue[] {
   const automatic = parsed(source, ['autoQueues']);
   return withWarnings(
     source,
-    [...checkQueues(values.queues), ...checkVirtualTopics(values.virtualTopics)],
+    [...checkQueues(values.queues), ...checkPatterns(values.queueSettings), ...checkVirtualTopics(values.virtualTopics)],
     [
       ...queueWarnings(
         withVirtualTopics(values),

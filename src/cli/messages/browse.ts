@@ -96,7 +96,7 @@ export function printBrowsed(
   if (deadLetter !== undefined)
     facts.push([
       isSetAside ? 'set aside' : 'dead letter',
-      `${dateText(deadLetter.at)}: ${visibleText(deadLetter.why)}`,
+      `${dateText(deadLetter.at)}${deadLetter.queue === undefined ? '' : `, in ${visibleText(deadLetter.queue)}`}: ${visibleText(deadLetter.why)}`,
     ]);
   const whole = message.isCut ? [`For the whole payload, use ${payloadFlag} ${number}`] : [];
   print([...messageLines(message, format, facts), ...whole, ''].join('\n'));

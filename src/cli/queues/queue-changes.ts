@@ -142,6 +142,10 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
   const row = rowIn(page, name);
   if (row === null) return;
   const noun = deadLetters ? 'dead letter' : 'message';
+  if (deadLetters && (row.deadLetterQueue ?? name) !== name)
+    console.error(
+      `Its dead letters in ${quoteClientId(row.deadLetterQueue ?? '')} stay. To delete those, run \`lockstep queue remove ${quoteClientId(name)} --dead-letters --all\`.`,
+    );
   const count = countText(deadLetters ? row.deadLetters : row.messages);
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
   const raiseFormat = await confirmFormat(await serversOf(flags.on, flags), 'managedQueues', flags, {
@@ -162,7 +166,7 @@ async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): 
   if (isRemovable && (type === 'delete' || row.messages + row.deadLetters > 0))
     await confirm(
       flags,
-      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
+      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
       'deleting it',
     );
   // Older releases know only `end`.

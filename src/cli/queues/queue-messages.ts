@@ -1,6 +1,6 @@
 /** Adds the commands `move`, `copy` and `remove`, for single messages of a queue. */
 import type { Command } from 'commander';
-import { isDeadLetterQueue } from '../../base/index.ts';
+import { countWithNoun, isDeadLetterQueue } from '../../base/index.ts';
 import { nullIfUnavailable } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { hasConditions } from '../messages/condition-flags.ts';
@@ -72,12 +72,14 @@ export async function changeMessages(
 ): Promise<void> {
   const { to = '' } = flags;
   const [servers, choice] = [await serversForChoice(flags), choiceOf(name, numbers, flags)];
-  if (type !== 'delete' && !isDeadLetterQueue(to) && rowIn(await fetchQueues(flags), to) === null) return;
+  const row = type === 'delete' || isDeadLetterQueue(to) ? undefined : rowIn(await fetchQueues(flags), to);
+  if (row === null) return;
+  const isReturn = type === 'move' && name === to && row?.deadLetterQueue === to;
   const counted = await runTask(servers, { type: 'count', ...choice });
   if (counted === null) return;
   if (counted.stopped !== undefined) return reportStop(counted, `Nothing was ${did}.`);
   const text = (count: number): string =>
-    `${chosenText(count, flags)} of ${quoteClientId(name)}${type === 'delete' ? '' : ` to ${quoteClientId(to)}`}`;
+    `${chosenText(count, flags)} of ${quoteClientId(name)}${type === 'delete' ? '' : ` to ${isReturn ? 'their queues' : quoteClientId(to)}`}`;
   if (counted.messages === 0) {
     console.log(
       `nothing was ${did}, because none of ${chosenText(counted.search?.checked ?? 0, flags)} matches`,
@@ -96,7 +98,7 @@ export async function changeMessages(
   const last = await runTask(servers, type === 'delete' ? { type, ...agreed } : { type, to, ...agreed });
   if (last === null) return;
   console.log(`${did} ${atLeast(last)}${text(last.messages)}`);
-  const gone = counted.messages - last.messages - (last.held ?? 0);
+  const gone = counted.messages - last.messages - (last.held ?? 0) - (last.unreturned ?? 0);
   if (gone > 0 && last.stopped === undefined)
     console.log(`${chosenText(gone, flags)} had left the queue in the meantime`);
   reportMissing(last, name, flags);
@@ -109,12 +111,18 @@ export async function changeMessages(
   reportStop(last, `For the rest, run the command again${rest === '' ? '' : ` with${rest}`}.`);
 }
 
-/** Names the commands that free held messages. Without the pause, a consumer that reconnects would get them again. */
+/** Reports the messages that stay, and names the commands that free held ones. Without the pause, a consumer that reconnects would get them again. */
 export async function reportHolders(
-  report: Pick<Progress, 'held' | 'heldNumbers'>,
+  report: Pick<Progress, 'held' | 'heldNumbers' | 'unreturned'>,
   name: string,
   flags: QueueFlags,
 ): Promise<void> {
+  if (report.unreturned) {
+    console.error(
+      `left ${countWithNoun(report.unreturned, 'message')} that a client sent here, or whose queue is gone or not yours. Create that queue, or use \`lockstep queue move\``,
+    );
+    process.exitCode = exitCode('refused');
+  }
   if (!report.held) return;
   const page = await nullIfUnavailable(() => fetchQueues(flags, name, { only: 'yes' }));
   const holders = page?.clients?.consumers.filter(({ unacknowledged }) => unacknowledged > 0) ?? [];

@@ -21,6 +21,7 @@ export function addSettingFlags(command: Command, showsDefaults: boolean): void 
     if (option.kind === 'flag') command.option(`--${name}`, label).option(`--no-${name}`, `do not ${label}`);
     else if (option.kind === 'choice')
       command.option(`--${name} <action>`, `${label}: ${option.choices.join(' or ')}${usual}`);
+    else if (option.kind === 'text') command.option(`--${name} <name>`, `${label}${usual}`);
     else if (option.unit === 'bytes')
       command.option(`--${name} <size>`, `${label}, for example 500MB${usual}`);
     else if (option.unit === 'ms') command.option(`--${name} <time>`, `${label}, for example 5s${usual}`);

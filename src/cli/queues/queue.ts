@@ -87,9 +87,7 @@ export function addQueueCommand(program: Command): void {
     { removes: true },
   )
     .option(...YES)
-    .action((name: string, numbers: number[], flags: ChoiceFlags) =>
-      returnDeadLetters(sourceQueueOf(name), numbers, flags),
-    );
+    .action(returnDeadLetters);
   ownServerCommand(group, 'discard <name>', 'same as remove with --dead-letters', { hidden: true })
     .argument('<numbers...>', 'as browse --dead-letters shows them', collectMessageNumbers)
     .option(...YES)
@@ -102,7 +100,10 @@ export function addQueueCommand(program: Command): void {
   addDeleteCommands(group);
 }
 
-async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceFlags): Promise<void> {
+async function returnDeadLetters(typed: string, numbers: number[], flags: ChoiceFlags): Promise<void> {
+  const { queues } = await fetchQueues(flags, typed, { only: 'yes' });
+  const isNamed = queues.some((row) => row.name === typed && row.deadLetterQueue === typed);
+  const name = isNamed ? typed : sourceQueueOf(typed);
   if (hasConditions(flags) || (flags.from ?? flags.before ?? flags.count) !== undefined)
     return changeMessages(
       'move',
@@ -116,13 +117,15 @@ async function returnDeadLetters(name: string, numbers: number[], flags: ChoiceF
   const report = await sendCommand(flags, body);
   if (report === null) return;
   console.log(
-    `${atLeast(report)}${countWithNoun(report.messages, 'dead letter')} returned to ${quoteClientId(name)}`,
+    `${atLeast(report)}${countWithNoun(report.messages, 'dead letter')} returned to ${isNamed ? 'their queues' : quoteClientId(name)}`,
   );
   reportStop(report);
   reportMissingNumbers(report.missing, browseCommand(name));
   await reportHolders(report, deadLetterQueueOf(name), flags);
   if (!report.isFull) return;
-  console.error('The queue is full, so the other dead letters stay. Run this command again later.');
+  console.error(
+    `${isNamed ? 'One of them' : 'The queue'} is full, so the other dead letters stay. Run this command again later.`,
+  );
   process.exitCode = exitCode('refused');
 }
 

@@ -5,14 +5,17 @@
 import { queueBytes } from './checkpoint/state-bytes.ts';
 import { required } from '../../base/index.ts';
 import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/keys.ts';
+import { DeadLetterQueues } from './dead-letter-queues.ts';
 import { FailureBursts } from './failure-bursts.ts';
 import {
   asDeadLetter,
+  asNamedDeadLetter,
   DEAD_LETTER_SETTINGS,
   type DeadLetter,
   deadLetterQueueOf,
   type FailedMessage,
   isDeadLetterQueue,
+  NAMED_DEAD_LETTER_SETTINGS,
 } from './operations/dead-letters.ts';
 import {
   type DeclaredQueue,
@@ -26,7 +29,7 @@ import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operat
 import { plainSubscription } from './operations/subscription.ts';
 import type { DurableQueue } from './queues/durable-queue.ts';
 import type { MessageQueue } from './queues/queue.ts';
-import { isFullFor } from './queues/overflow.ts';
+import { isFullFor, type Limits } from './queues/overflow.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { QueueOwners } from './queue-owners.ts';
 import { sessionOpId } from './sessions/durable-sessions.ts';
@@ -65,6 +68,7 @@ export class DeclaredQueues {
   /** Called with each queue that is removed. It must not change the state. */
   onEnded: ((queue: DeclaredQueueView) => void) | null = null;
   readonly bursts = new FailureBursts();
+  readonly deadLetterQueues = new DeadLetterQueues((name) => this.get(name));
   readonly owners = new QueueOwners();
   readonly #state: QueueState;
   readonly #byName = new SortedMap<DeclaredQueueView>();
@@ -74,6 +78,8 @@ export class DeclaredQueues {
   readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
   /** No queue has a lower limit for its size. */
   #bytesMin = Infinity;
+  /** The version of `deadLetterQueues` that all queues know. */
+  #markedVersion = 0;
 
   constructor(state: QueueState) {
     this.#state = state;
@@ -230,6 +236,7 @@ export class DeclaredQueues {
     else this.onEnded(found);
     this.#storeTerms(found, null);
     this.#unregister(found);
+    this.#markDeadLetterQueues([]);
     const { router, sessions } = this.#state;
     const reader = this.#readerOf(name);
     if (reader === null) return router.endQueue(name);
@@ -293,15 +300,27 @@ export class DeclaredQueues {
     const exhausted = deadLetters.filter(({ isExhausted }) => isExhausted).length;
     const source = exhausted === 0 ? null : this.get(letter.queue);
     if (source !== null) this.bursts.count(source.queue, exhausted, letter.at);
-    const deadLetterQueue = deadLetterQueueOf(letter.queue);
-    if (this.get(deadLetterQueue) === null)
-      this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId, origin);
-    for (const [n, { message, annotations }] of deadLetters.entries())
-      this.#add(
-        deadLetterQueue,
-        new Message({ seq: opId.seq, index: opId.index + n }, asDeadLetter(message.content, letter)),
-        annotations,
-      );
+    const named = this.deadLetterQueues.namedFor(letter.queue);
+    const name = named ?? deadLetterQueueOf(letter.queue);
+    if (this.get(name) === null && named === null)
+      this.declare({ name, settings: DEAD_LETTER_SETTINGS }, opId, origin);
+    if (this.get(name) === null)
+      this.declare({ name, settings: NAMED_DEAD_LETTER_SETTINGS }, opId, 'automatic');
+    const [marked, limits] = named === null ? [asDeadLetter, 'keep' as const] : [asNamedDeadLetter, 'overfill' as const];
+    for (const [n, { message, annotations }] of deadLetters.entries()) {
+      const id = { seq: opId.seq, index: opId.index + n };
+      this.#add(name, new Message(id, marked(message.content, letter)), annotations, limits);
+    }
+  }
+
+  /** Tells these queues whether they have dead letters, or all queues if that may have changed for others. */
+  #markDeadLetterQueues(changed: readonly DeclaredQueueView[]): void {
+    const { deadLetterQueues } = this;
+    for (const { name } of deadLetterQueues.version === this.#markedVersion ? changed : this.all()) {
+      const source = this.#state.groups.queue(name)?.durable?.source;
+      if (source !== undefined) source.hasDeadLetters = deadLetterQueues.has(name);
+    }
+    this.#markedVersion = deadLetterQueues.version;
   }
 
   /** The queue with this op ID that clients read; null if there is none. */
@@ -333,6 +352,7 @@ export class DeclaredQueues {
     this.owners.record(view, true);
     this.#count(view, 1);
     this.#sorted = null;
+    this.#markDeadLetterQueues([view]);
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
     return view;
   }
@@ -348,14 +368,15 @@ export class DeclaredQueues {
 
   #count(view: DeclaredQueueView, change: 1 | -1): void {
     this.#counts[view.origin] += change;
+    this.deadLetterQueues.count(view, change);
     const kind = view.origin === 'subscription' ? 'durableSubscriptions' : 'queues';
     this.#state.checkpoints.stateBytes.count(kind, change, queueBytes(view));
   }
 
-  #add(name: string, message: Message, annotations: Uint8Array | null = null): void {
+  #add(name: string, message: Message, annotations: Uint8Array | null = null, limits?: Limits): void {
     const reader = this.#readerOf(name);
     if (reader !== null) this.#state.router.send(reader, message);
-    else this.#state.groups.queue(name)?.route(message, annotations);
+    else this.#state.groups.queue(name)?.route(message, annotations, limits);
   }
 
   /**

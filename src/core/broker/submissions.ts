@@ -4,7 +4,6 @@
  */
 import { queuedBytes } from './checkpoint/stored-page.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
-import { isDeadLetterQueue } from './operations/dead-letters.ts';
 import { Message, NO_OP_ID, type MessageContent, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import type {
@@ -193,7 +192,7 @@ export class Submissions {
   #areQueued({ queue, numbers }: QueuedNumbers, space: PlannedSpace | null): boolean {
     const durable = this.#state.groups.at(queue)?.durable;
     if (!durable?.declared) return false;
-    const mayDrop = durable.bounds.whenFull === 'dropOldest' && !isDeadLetterQueue(durable.declared.name);
+    const mayDrop = durable.bounds.whenFull === 'dropOldest' && !durable.source.hasDeadLetters;
     for (const number of numbers) {
       const queued = durable.queue.get(number);
       if (queued !== null) space?.remove(durable.queue, queuedBytes(queued));

@@ -59,13 +59,15 @@ const KEYS = {
 export type ExportTerms = Readonly<{
   number: number;
   letter: Readonly<{ why: string; at: number }> | null;
+  /** The queue that a dead letter belongs to, if the file may have those of several. */
+  origin?: string | null;
   clock: Readonly<{ toWall(at: number): number }>;
 }>;
 
 /** Returns the line with its end, in parts. */
 export function* exportLine(
   content: MessageContent,
-  { number, letter, clock }: ExportTerms,
+  { number, letter, origin = null, clock }: ExportTerms,
 ): Generator<string, void> {
   const { header, address } = content;
   const payload = bufferOf(content.payload);
@@ -79,7 +81,7 @@ export function* exportLine(
   const line = JSON.stringify({
     number,
     deadLetter:
-      letter === null ? undefined : { at: timeJson(letter.at > 0 ? letter.at : 0), why: letter.why },
+      letter === null ? undefined : { at: timeJson(letter.at > 0 ? letter.at : 0), why: letter.why, queue: origin ?? undefined },
     protocol: header?.format ?? 'mqtt',
     address,
     arrivedAt: time(content.arrivedAt),
@@ -122,7 +124,7 @@ export type ImportTerms = Readonly<{
 export function importLine(
   line: string,
   terms: ImportTerms,
-): Readonly<{ content: MessageContent; letter: ExportTerms['letter'] }> {
+): Readonly<{ content: MessageContent; letter: ExportTerms['letter']; origin: string | null }> {
   const json = completed(objectIn(line, SEPARATORS_MAX + (terms.packetBytesMax ?? 0)), terms);
   const { deadLetter } = json;
   const letter = isObject(deadLetter)
@@ -131,7 +133,9 @@ export function importLine(
         at: timeFrom(deadLetter['at'], 'deadLetter.at'),
       }
     : null;
-  return { content: contentFrom(json, terms), letter };
+  const queue = isObject(deadLetter) ? deadLetter['queue'] : undefined;
+  const origin = queue === undefined ? null : mqttTextFrom(queue, 'deadLetter.queue');
+  return { content: contentFrom(json, terms), letter, origin };
 }
 
 const isExported = (json: JsonObject): boolean => 'number' in json && 'protocol' in json;

@@ -108,6 +108,8 @@ export type QueueReport = QueueFacts & {
     oldestAt: number | null;
     readers: number;
     deadLetters: number;
+    /** The named queue that gets its dead letters. Such a queue has its own name here. */
+    deadLetterQueue?: string | undefined;
   }>;
 
 const ORIGIN_TEXTS = {
@@ -245,6 +247,7 @@ export function queueRemarks(queue: QueueReport, advice: 'command' | 'none' = 'c
 const stateNotes = (queue: QueueReport, advice: 'command' | 'none' = 'command'): string[] => [
   ...(isFillingUp(queue) ? [`${Math.floor(queue.fill * 100)} % full`] : []),
   ...(queue.isParked === true ? ['parked: its messages are meant to stay'] : []),
+  ...(queue.deadLetterQueue === queue.name ? ['has the dead letters of other queues'] : []),
   ...queueNotes(queue, true),
   ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
   ...(queue.state === 'leftOver' ? [leftOverText(queue, advice)] : []),

@@ -1,7 +1,7 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
 export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
-export { needsInheritedSettings, SettingsResolver } from './settings-resolver.ts';
+export { featureOfQueues, SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
 export { profileQueues, queuesFrom } from './stored-settings.ts';
 export { DefaultBackoff } from './default-backoff.ts';

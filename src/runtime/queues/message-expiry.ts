@@ -5,7 +5,6 @@
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import {
-  isDeadLetterQueue,
   isOverdue,
   queuedBytes,
   queuedTimes,
@@ -122,9 +121,10 @@ export class MessageExpirySweep implements BrokerPlugin {
 /** Returns the sweep for the queues that clients read. Dead letters don't expire. */
 export const createExpirySweep = (context: ConnectionContext): MessageExpirySweep =>
   new MessageExpirySweep(context, function* () {
-    for (const { name, settings, queue } of context.broker.queues.all()) {
+    const { queues } = context.broker;
+    for (const { name, settings, queue } of queues.all()) {
       // A queue that was purged or deleted during the sweep is empty.
-      const isSwept = queue.length > 0 && settings.readers === 'clients' && !isDeadLetterQueue(name);
+      const isSwept = queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
       const expire = (numbers: readonly number[]): void => {
         context.broker.groupDispatch.expire(name, numbers);
         context.deliverReady();

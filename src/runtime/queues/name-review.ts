@@ -1,7 +1,7 @@
 /** When a server becomes active, warns of the stored rules, queues and selectors that may not do what was meant. */
 import { foreignQueueName, shellQuote, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import { ruleArguments, ruleWarning } from '../../core/access/index.ts';
-import { isDeadLetterQueue, selectorFrom } from '../../core/broker/index.ts';
+import { selectorFrom } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { queueErrors } from './errors.ts';
 
@@ -27,7 +27,7 @@ export function createNameReview(
     }
     for (const { name, origin, terms } of broker.queues.all()) {
       // Operators were warned when they named their own queues.
-      const foreign = origin === 'automatic' && !isDeadLetterQueue(name) ? foreignQueueName(name) : null;
+      const foreign = origin === 'automatic' && !broker.queues.deadLetterQueues.has(name) ? foreignQueueName(name) : null;
       if (foreign !== null) warn('LS_QUEUE_LITERAL', name, foreign.why);
       const selector = selectorFrom(terms?.selector ?? null, 'revised');
       if (selector?.mistake) warn('LS_QUEUE_LITERAL', name, `in its selector ${selector.mistake.why}`);

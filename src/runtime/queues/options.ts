@@ -197,8 +197,22 @@ const FORWARDS = 'forward/';
 /** Topics that start with these are not published by clients, or have a meaning of their own. */
 const SPECIAL = /^\$(share|SYS|queue)(\/|$)/;
 
+const DEAD_LETTER_QUEUE = new RegExp(
+  `^(?!\\*$|(?:DLQ\\.)?(?:forward|temp)/|\\$queue/|queue://|.*\\*.*\\*)[^+#>,\\p{Cc}]{1,${LIMITS.queueNameLength}}$`,
+  'u',
+);
+
+function checkSettings(path: readonly string[], { deadLetterQueue: found }: QueuePatterns[string]): QueueIssue[] {
+  if (found === undefined || (DEAD_LETTER_QUEUE.test(found) && found === found.trim())) return [];
+  const wanted = `the plain name of one queue, such as ActiveMQ.DLQ, or a name with one * for the queue's own, such as ActiveMQ.DLQ.Queue.*`;
+  return [{ path: [...path, 'deadLetterQueue'], found, wanted }];
+}
+
+export const checkPatterns = (patterns: QueuePatterns): readonly QueueIssue[] =>
+  Object.entries(patterns).flatMap(([pattern, settings]) => checkSettings(['queueSettings', pattern], settings));
+
 export function checkQueues(queues: QueueOptions): readonly QueueIssue[] {
-  return Object.entries(queues).flatMap(([name, { from }]) => {
+  return Object.entries(queues).flatMap(([name, { from, ...settings }]) => {
     const issues: QueueIssue[] = from
       .filter((filter) => !isTopicFilter(filter) || SPECIAL.test(filter))
       .map((filter) => ({
@@ -212,7 +226,7 @@ export function checkQueues(queues: QueueOptions): readonly QueueIssue[] {
         found: name,
         wanted: `a name that does not start with ${FORWARDS}, because forwards use such names`,
       });
-    return issues;
+    return [...issues, ...checkSettings(['queues', name], settings)];
   });
 }
 

@@ -4,7 +4,7 @@
  * when the other server is connected and knows them; from then on, an earlier release can't join this pair. Until
  * then, clients are served and nothing is collected. Source: PROTOCOL.md §2 Formats.
  */
-import type { Clock, Log } from '../../base/index.ts';
+import type { Clock, Feature, Log } from '../../base/index.ts';
 import {
   isDeadLetterQueue,
   isSameQueue,
@@ -23,8 +23,8 @@ export type QueueDeclarerDeps = Readonly<{
   clock: Clock;
   log: Log;
   formats: FeatureFormats;
-  /** Returns true if the profile needs that feature. */
-  needsInheritedSettings: () => boolean;
+  /** Returns the feature that the settings in the profile need. */
+  neededFeature: () => Feature | null;
   propose: (op: Op, done: (() => void) | null) => void;
   /** Clients need not wait any more, although nothing was committed. */
   onReleased: () => void;
@@ -54,10 +54,10 @@ export class QueueDeclarer implements BrokerPlugin {
     this.#gate = new FormatGate({
       ...deps,
       // Otherwise, a queue whose limits have moved to a pattern would have the default ones for a moment.
-      feature: () =>
-        deps.needsInheritedSettings() && deps.formats.whyNotRaise('inheritedSettings', true) === null
-          ? 'inheritedSettings'
-          : 'declaredQueues',
+      feature: () => {
+        const needed = deps.neededFeature();
+        return needed !== null && deps.formats.whyNotRaise(needed, true) === null ? needed : 'declaredQueues';
+      },
       warning: (whyNot) => ({
         code: 'LS_QUEUES_WAIT',
         text: `Messages are not collected yet for ${this.#names}: ${whyNot}`,

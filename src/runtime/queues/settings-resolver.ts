@@ -4,6 +4,8 @@
  */
 import {
   featureOfSettings,
+  OWN_DEAD_LETTER_QUEUE,
+  type Feature,
   mapQueueSettings,
   matchesPattern,
   QUEUE_DEFAULTS,
@@ -42,8 +44,10 @@ export type SettingsResolverDeps = Readonly<{
   hasQueue?: (name: string) => boolean;
   /** As `DefaultBackoff.isOn`. */
   hasDefaultBackoff?: () => boolean;
-  /** Returns true if the pair has `inheritedSettings`. Until then, nothing that needs it applies. */
-  isFormatInUse: () => boolean;
+  /** As `DeadLetterQueues.isNamed`. */
+  isNamedForDeadLetters?: (name: string) => boolean;
+  /** Returns true if the pair has the feature. Until then, nothing that needs it applies. */
+  isFormatInUse: (feature: Feature) => boolean;
 }>;
 
 type Sections = Required<Pick<SettingsResolverDeps, 'autoQueues' | 'mqtt' | 'durableSubscriptions'>> &
@@ -53,18 +57,22 @@ type Explained = Readonly<{ values: QueueSettingValues; sources: Record<QueueSet
 
 const NEW_PAIR: Layer = { source: 'the default of new pairs', values: { redeliveryDelay: 1_000 } };
 
-/** Returns true if these sections of a profile need that feature. `areImplied`: the patterns are only defaults. */
-export const needsInheritedSettings = (
+/** Returns the feature that the settings in these sections of a profile need. `areImplied`: the patterns are only defaults. */
+export function featureOfQueues(
   queues: readonly DeclaredQueue[],
   patterns: QueuePatterns,
   areImplied = false,
-): boolean =>
-  (!areImplied && Object.keys(patterns).length > 0) ||
-  queues.some(
-    (queue) =>
-      queue.terms?.keepsExpired === true ||
-      includesFeature(featureOfSettings(storedOwn(queue)), 'inheritedSettings'),
-  );
+): Feature | null {
+  const all = [...queues.map(storedOwn), ...Object.values(patterns)];
+  if (all.some(({ deadLetterQueue = OWN_DEAD_LETTER_QUEUE }) => deadLetterQueue !== OWN_DEAD_LETTER_QUEUE))
+    return 'namedDeadLetterQueues';
+  const isInherited = (queue: DeclaredQueue): boolean =>
+    queue.terms?.keepsExpired === true ||
+    includesFeature(featureOfSettings(storedOwn(queue)), 'inheritedSettings');
+  return (!areImplied && Object.keys(patterns).length > 0) || queues.some(isInherited)
+    ? 'inheritedSettings'
+    : null;
+}
 
 export class SettingsResolver {
   readonly #deps: SettingsResolverDeps;
@@ -92,7 +100,7 @@ export class SettingsResolver {
   resolve(queue: ClientQueue): ClientQueue {
     const { origin } = queue;
     const { name, settings, terms } = withSettings(queue, this.#wanted(queue).values);
-    const storesOwn = !isClientOrigin(origin) && this.#deps.isFormatInUse();
+    const storesOwn = !isClientOrigin(origin) && this.#deps.isFormatInUse('inheritedSettings');
     const ownSettings = storesOwn ? ownSettingsText(storedOwn(queue)) : undefined;
     return { name, origin, settings, terms: { ...terms, ownSettings } };
   }
@@ -109,7 +117,7 @@ export class SettingsResolver {
 
   /** The values of `explain`, fast enough for each message. */
   policyOf(queue: ClientQueue): QueuePolicy {
-    const patterns = this.#deps.isFormatInUse() ? this.#deps.patterns() : null;
+    const patterns = this.#deps.isFormatInUse('inheritedSettings') ? this.#deps.patterns() : null;
     if (patterns !== this.#policies.patterns) this.#policies = { patterns, byQueue: new WeakMap() };
     let policy = this.#policies.byQueue.get(queue);
     if (policy === undefined)
@@ -123,7 +131,7 @@ export class SettingsResolver {
   }
 
   #wanted(queue: ClientQueue): Explained {
-    const isInUse = this.#deps.isFormatInUse();
+    const isInUse = this.#deps.isFormatInUse('inheritedSettings');
     // Until then, a queue of the profile has no terms at all.
     const earlier = queue.origin === 'profile' ? 'declaredQueues' : 'managedQueues';
     const newest = isInUse ? LATEST_FEATURE : earlier;
@@ -133,12 +141,15 @@ export class SettingsResolver {
       ...this.#mqttLayers(queue),
       !isDeadLetterQueue(queue.name) && this.#deps.hasDefaultBackoff?.() === true ? NEW_PAIR : undefined,
     ];
-    const defaults = { source: 'default', values: defaultsOf(queue) };
+    const isNamed = this.#deps.isNamedForDeadLetters?.(queue.name) === true;
+    const defaults = { source: 'default', values: isNamed ? QUEUE_DEFAULTS : defaultsOf(queue) };
+    // Of the settings that are newer than `inheritedSettings`, only this one is stored in a term.
+    const applies = (key: QueueSettingKey): boolean =>
+      key === 'deadLetterQueue'
+        ? this.#deps.isFormatInUse(QUEUE_SETTINGS[key].feature)
+        : includesFeature(newest, QUEUE_SETTINGS[key].feature);
     const chosen = mapQueueSettings(
-      (key) =>
-        layers.find(
-          (one) => includesFeature(newest, QUEUE_SETTINGS[key].feature) && one?.values[key] !== undefined,
-        ) ?? defaults,
+      (key) => layers.find((one) => one?.values[key] !== undefined && applies(key)) ?? defaults,
     );
     const values = mapQueueSettings((key) => chosen[key].values[key]) as QueueSettingValues; // The defaults have every key.
     const sources = mapQueueSettings((key) => chosen[key].source);
@@ -154,7 +165,7 @@ export class SettingsResolver {
     if (origin === 'profile') return { source: `queues.${name}`, values: storedOwn(queue) };
     if (origin === 'operator') return { source: 'queue create or set', values: storedOwn(queue) };
     if (origin !== 'automatic') return undefined;
-    const [limits] = matching(name, 'autoQueues.limits', Object.entries(this.#deps.autoQueues.limits));
+    const [limits] = this.#matching(name, 'autoQueues.limits', Object.entries(this.#deps.autoQueues.limits));
     if (limits === undefined || !isDeadLetterQueue(name)) return limits;
     if (this.#deps.hasQueue?.(sourceQueueOf(name)) !== false) return undefined;
     // It is a program's own queue. It had no such limits in 0.4.0, so they must push nothing out.
@@ -167,8 +178,8 @@ export class SettingsResolver {
   /** A limit for `*` must not push out dead letters, so only patterns that name them apply to them. */
   #patternLayers({ name }: ClientQueue): Layer[] {
     const patterns = Object.entries(this.#deps.patterns());
-    if (!isDeadLetterQueue(name)) return matching(name, 'queueSettings', patterns);
-    return matching(
+    if (!isDeadLetterQueue(name)) return this.#matching(name, 'queueSettings', patterns);
+    return this.#matching(
       name,
       'queueSettings',
       patterns.filter(([pattern]) => isDeadLetterQueue(pattern)),
@@ -176,6 +187,21 @@ export class SettingsResolver {
       source,
       values: only(values, (key) => DEAD_LETTER_KEYS.includes(key)),
     }));
+  }
+
+  /** The longest pattern comes first. A named dead-letter queue drops messages only if a pattern for such queues says so. */
+  #matching(name: string, section: string, entries: readonly (readonly [string, SomeSettings])[]): Layer[] {
+    const isNamed = (one: string): boolean => this.#deps.isNamedForDeadLetters?.(one) === true;
+    return entries
+      .filter(([pattern]) => matchesPattern(name, pattern))
+      .sort(([a], [b]) => b.length - a.length || (a < b ? -1 : 1))
+      .map(([pattern, values]) => ({
+        source: `${section}.${JSON.stringify(pattern)}`,
+        values:
+          isNamed(name) && !isNamed(pattern.replaceAll('*', ''))
+            ? only(values, (key) => key !== 'whenFull')
+            : values,
+      }));
   }
 
   #mqttLayers({ origin }: ClientQueue): Layer[] {
@@ -193,17 +219,6 @@ export class SettingsResolver {
     ];
   }
 }
-
-/** The longest pattern comes first. */
-const matching = (
-  name: string,
-  section: string,
-  entries: readonly (readonly [string, SomeSettings])[],
-): Layer[] =>
-  entries
-    .filter(([pattern]) => matchesPattern(name, pattern))
-    .sort(([a], [b]) => b.length - a.length || (a < b ? -1 : 1))
-    .map(([pattern, values]) => ({ source: `${section}.${JSON.stringify(pattern)}`, values }));
 
 const defaultsOf = ({ name }: DeclaredQueue): QueueSettingValues =>
   isDeadLetterQueue(name) ? settingsOf({ settings: DEAD_LETTER_SETTINGS }) : QUEUE_DEFAULTS;

@@ -1,8 +1,8 @@
 /**
- * Puts `inheritedSettings` into use if the profile needs it, and from then on gives existing queues the settings that they must have.
+ * Puts the format into use that the profile's settings need, and with `inheritedSettings` gives existing queues the settings that they must have.
  * Clients are served meanwhile. `QueueDeclarer` looks after the queues of the profile. Source: PROTOCOL.md §2 Formats.
  */
-import { sourceQueueOf, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
+import { sourceQueueOf, turnsOf, type Cancel, type Feature, type SlicedWork } from '../../base/index.ts';
 import { isDeadLetterQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { FormatGate, type FeatureFormats } from '../format-gate.ts';
@@ -17,9 +17,9 @@ export type SettingsSweepDeps = Readonly<{
   resolver: SettingsResolver;
   isInProfile: (name: string) => boolean;
   formats: FeatureFormats;
-  /** Returns true if the profile needs that feature. */
-  needsInheritedSettings: () => boolean;
-  /** Returns true if the profile has patterns that wait until something else puts that feature into use. */
+  /** Returns the feature that the settings in the profile need. */
+  neededFeature: () => Feature | null;
+  /** Returns true if the profile has patterns that wait until something else puts `inheritedSettings` into use. */
   hasImpliedPatterns: () => boolean;
   /** As in `QueueDeclarer`. */
   redeclare: () => Promise<void>;
@@ -33,6 +33,8 @@ export class SettingsSweep implements BrokerPlugin {
   #checked: WeakSet<DeclaredQueueView> | null = null;
   readonly #callers: (() => void)[] = [];
   #cancelTimer: Cancel | null = null;
+  /** The settings of a queue also depend on whether others name it for their dead letters. */
+  #deadLetterVersion = 0;
 
   constructor(deps: SettingsSweepDeps, context: ConnectionContext) {
     this.#deps = deps;
@@ -40,7 +42,7 @@ export class SettingsSweep implements BrokerPlugin {
     this.#gate = new FormatGate({
       ...context,
       formats: deps.formats,
-      feature: () => 'inheritedSettings',
+      feature: () => deps.neededFeature() ?? 'inheritedSettings',
       warning: (whyNot) => ({
         code: 'LS_QUEUE_SETTINGS_WAIT',
         text: queueErrors.LS_QUEUE_SETTINGS_WAIT(whyNot),
@@ -75,16 +77,22 @@ export class SettingsSweep implements BrokerPlugin {
   }
 
   async #start(hasChanged: boolean): Promise<void> {
-    const { formats, needsInheritedSettings, redeclare } = this.#deps;
+    const { formats, neededFeature, redeclare } = this.#deps;
     const checked = (this.#checked = new WeakSet());
     this.#cancelTimer?.();
     const isInUse = formats.has('inheritedSettings');
-    if (!isInUse && needsInheritedSettings()) return this.#gate.open(() => void this.#start(true));
-    this.#gate.clear('The settings of the queues now apply');
+    const needed = neededFeature();
+    if (needed === null || formats.has(needed)) this.#gate.clear('The settings of the queues now apply');
+    else {
+      await this.#gate.open(() => void this.#start(true));
+      // While a newer format is refused, the other settings apply.
+      if (!isInUse || checked !== this.#checked) return;
+    }
     if (!isInUse && this.#deps.hasImpliedPatterns())
       this.#cancelTimer = this.#context.clock.after(SWEEP_MS, () => void this.#start(true));
     if (!isInUse) return this.#answerCallers();
     if (hasChanged) await redeclare();
+    this.#deadLetterVersion = this.#context.broker.queues.deadLetterQueues.version;
     turnsOf(this.#context.clock).start(this.#sweep(checked));
   }
 
@@ -104,7 +112,10 @@ export class SettingsSweep implements BrokerPlugin {
       yield isDue ? RESOLVE_STEPS : 1;
     }
     if (checked !== this.#checked) return;
-    this.#cancelTimer = clock.after(SWEEP_MS, () => turnsOf(clock).start(this.#sweep(checked)));
+    this.#cancelTimer = clock.after(SWEEP_MS, () => {
+      if (this.#deadLetterVersion !== broker.queues.deadLetterQueues.version) void this.#start(true);
+      else turnsOf(clock).start(this.#sweep(checked));
+    });
     if (this.#callers.length === 0 || context.isDraining()) return this.#answerCallers();
     context.propose({ type: 'barrier' }, () => {
       if (checked === this.#checked) this.#answerCallers();

@@ -65,7 +65,7 @@ import {
   DropTotals,
   queueRefusals,
   createExpirySweep,
-  needsInheritedSettings,
+  featureOfQueues,
   SettingsResolver,
   SettingsSweep,
   createNameReview,
@@ -175,11 +175,10 @@ const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolea
 /** Returns the formats that the profile needs, highest first. */
 function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
   const { queues, queueSettings = {}, hasImpliedPatterns, plugins, formats } = settings;
+  const ofQueues = featureOfQueues(queues, queueSettings, hasImpliedPatterns);
   const needed = [
     ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
-    ...(needsInheritedSettings(queues, queueSettings, hasImpliedPatterns)
-      ? [formatsOf('inheritedSettings')]
-      : []),
+    ...(ofQueues === null ? [] : [formatsOf(ofQueues)]),
     ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
     ...(hasJms(ports) ? [formatsOf('amqp')] : []),
     ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
@@ -305,9 +304,12 @@ export class ServerCore {
     });
     const formatDeps = {
       formats: replication.formats,
-      needsInheritedSettings: () =>
-        hasFeature(formats.knows, 'inheritedSettings') &&
-        (backoff.isOn || needsInheritedSettings(this.#queues, this.#patterns, this.#hasImpliedPatterns)),
+      neededFeature: () => {
+        const needed =
+          featureOfQueues(this.#queues, this.#patterns, this.#hasImpliedPatterns) ??
+          (backoff.isOn ? 'inheritedSettings' : null);
+        return needed !== null && hasFeature(formats.knows, needed) ? needed : null;
+      },
     };
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
@@ -316,7 +318,8 @@ export class ServerCore {
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
       hasDefaultBackoff: () => backoff.isOn,
-      isFormatInUse: () => replication.formats.has('inheritedSettings'),
+      isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+      isFormatInUse: (feature) => replication.formats.has(feature),
     }));
     const sweep = {
       resolver,

@@ -12,7 +12,7 @@ import { sourceQueueOf, turnsOf, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   fromDeadLetter,
-  isDeadLetterQueue,
+  trustedOriginOf,
   isInternalAddress,
   readMessage,
   type MessageQueue,
@@ -46,9 +46,9 @@ type Where = z.infer<z.ZodObject<typeof whereShape>>;
 export const browsedMessageSchema = messageSchema.extend({
   number: z.number().describe('Identifies the message in its queue. Later messages have higher numbers.'),
   deadLetter: z
-    .object({ at: timestamp, why: z.string() })
+    .object({ at: timestamp, why: z.string(), queue: z.string().optional() })
     .optional()
-    .describe('When and why it became a dead letter.'),
+    .describe('When and why it became a dead letter. In a named dead-letter queue, also where.'),
 });
 type BrowsedMessage = z.infer<typeof browsedMessageSchema>;
 
@@ -124,7 +124,7 @@ function* readPage(
       next = queued.number + 1;
       continue;
     }
-    matcher ??= new MessageMatcher(headers, conditions, found.hasDeadLetters);
+    matcher ??= new MessageMatcher(headers, { ...conditions, origin: found.origin }, found.hasDeadLetters);
     const steps = matcher.stepsFor(queued);
     if (isVisible(queued) && matcher.matches(queued)) {
       messages.push(browsedViewOf(queued, found.hasDeadLetters, headers.toWall));
@@ -132,7 +132,7 @@ function* readPage(
     }
     next = queued.number + 1;
     // Without conditions, the size of a page limits the work.
-    if (isSearch || !isVisible(queued)) yield steps;
+    if (isSearch || found.origin !== undefined || !isVisible(queued)) yield steps;
   }
 }
 
@@ -158,7 +158,8 @@ export const payloadEndpoint = endpoint({
     const found = find(server, where);
     if ('kind' in found) return found;
     const queued = found.queue?.get(number) ?? null;
-    if (queued === null || !isVisible(queued))
+    const isOfOther = queued !== null && found.origin !== undefined && trustedOriginOf(queued.message) !== found.origin;
+    if (queued === null || !isVisible(queued) || isOfOther)
       return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
     const { payload } = toMqtt(queued.message);
     const end = offset + PART_BYTES;
@@ -188,8 +189,13 @@ const auditEntry = ({ source, name }: Where, part: string): AuditEntry => ({
   why: `${SOURCE_TEXTS[source]} ${quoted(name)}${part}`,
 });
 
-/** `queue`: null for the dead letters of a queue that never had any. */
-type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean }>;
+/** `queue`: null for the dead letters of a queue that never had any. `origin`: see `MessagePlace`. */
+type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean; origin?: string | undefined }>;
+
+function locate({ queues }: ServerContext['broker'], typed: string): Found {
+  const { name, origin } = queues.deadLetterQueues.locate(typed);
+  return { queue: queues.get(name)?.queue ?? null, hasDeadLetters: queues.deadLetterQueues.has(name), origin };
+}
 
 /** The sessions from which this server reads the queues of forwards belong to no client, so they are not found. */
 function find({ broker, connections, profile }: ServerContext, { source, name }: Where): Found | ApiRefusal {
@@ -206,7 +212,7 @@ function find({ broker, connections, profile }: ServerContext, { source, name }:
     owner === null &&
     broker.queues.get(sourceQueueOf(name))?.settings.readers === 'clients'
   )
-    return { queue: null, hasDeadLetters: true };
+    return locate(broker, name);
   if (owner?.settings.readers !== (isForward ? 'server' : 'clients'))
     return isForward
       ? refusedResult(
@@ -218,9 +224,8 @@ function find({ broker, connections, profile }: ServerContext, { source, name }:
       : refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(name));
   if (source === 'forward')
     return { queue: backlogOf(broker, profile.forwards, name)?.queue ?? null, hasDeadLetters: false };
-  if (source === 'queue') return { queue: owner.queue, hasDeadLetters: isDeadLetterQueue(owner.name) };
-  const letters = deadLetterQueueOf(isForward ? deadLetterOwnerOf(broker, profile.forwards, name) : name);
-  return { queue: broker.queues.get(letters)?.queue ?? null, hasDeadLetters: true };
+  if (source === 'queue') return locate(broker, name);
+  return locate(broker, deadLetterQueueOf(isForward ? deadLetterOwnerOf(broker, profile.forwards, name) : name));
 }
 
 export function browsedViewOf(
@@ -234,5 +239,6 @@ export function browsedViewOf(
   if (letter === null) return { number, ...messageViewOf(content, LISTED_BYTES_MAX, toWall) };
   // Dead letters don't expire.
   const view = messageViewOf({ ...content, expiresAt: null }, LISTED_BYTES_MAX, toWall);
-  return { number, ...view, deadLetter: { at: toWall(letter.at), why: letter.why } };
+  const queue = trustedOriginOf(message);
+  return { number, ...view, deadLetter: { at: toWall(letter.at), why: letter.why, ...(queue !== null && { queue }) } };
 }

@@ -1,20 +1,37 @@
 /** Returns dead letters to their queue or forward, or deletes them. A consumer may still process one that is deleted. */
-import { deadLetterQueueOf } from '../../base/index.ts';
-import type { MessageChoice, MessageTally } from '../../runtime/queues/index.ts';
+import { mayUse, type Permissions } from '../../admin/index.ts';
+import { deadLetterQueueOf, required } from '../../base/index.ts';
+import type { ChangeAction, MessageChoice, MessageTally } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { changeWork, type ChangeResult, type CommandWork } from './message-command.ts';
 import { RepeatCounter } from './repeat-counter.ts';
 
-/** `queue`: the name of the declared queue that they came from. */
+/** Returns the action for a move. From a named dead-letter queue to itself, each message returns to its own queue. */
+export function moveAction(
+  { broker }: Pick<ServerContext, 'broker'>,
+  { from, to }: Readonly<{ from: string; to: string }>,
+  operator: Permissions | null,
+): ChangeAction | null {
+  const { deadLetterQueues } = broker.queues;
+  const { name, origin } = deadLetterQueues.locate(from);
+  if (name !== to) return { type: 'move', to };
+  if (origin !== undefined || !deadLetterQueues.isNamed(to)) return null;
+  return { type: 'return', mayEnter: (queue) => operator === null || mayUse(operator, ['manage', queue]) };
+}
+
+/** `queue`: the name of the declared queue that they came from. `operator`: null if it may manage all queues. */
 export const changeDeadLetters = (
-  { queueMessages }: ServerContext,
+  server: ServerContext,
   type: 'return' | 'discard',
   { queue, ...choice }: MessageChoice,
   tally: MessageTally,
+  operator: Permissions | null = null,
 ): CommandWork<ChangeResult> =>
   changeWork(
-    queueMessages.change(
-      type === 'return' ? { type: 'move', to: queue } : { type: 'delete', includesHeld: true },
+    server.queueMessages.change(
+      type === 'return'
+        ? required(moveAction(server, { from: deadLetterQueueOf(queue), to: queue }, operator), 'a return')
+        : { type: 'delete', includesHeld: true },
       { ...choice, queue: deadLetterQueueOf(queue) },
       tally,
     ),

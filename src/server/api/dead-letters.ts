@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
 import { STEP_BYTES, type SlicedWork } from '../../base/index.ts';
-import { deadLetterQueueOf, fromDeadLetter, type Broker } from '../../core/broker/index.ts';
+import { fromDeadLetter, type Broker } from '../../core/broker/index.ts';
 import { jmsViewOf, toMqtt } from '../../core/translation/index.ts';
 
 /** Maximum number of dead letters in one answer. */
@@ -34,7 +34,7 @@ export function* listDeadLetters(
 ): SlicedWork<z.infer<typeof deadLetterSchema>[]> {
   const found: z.infer<typeof deadLetterSchema>[] = [];
   // The queue is looked up after each pause, because a standby may have replaced its store.
-  const from = (number: number) => broker.queues.get(deadLetterQueueOf(name))?.queue.from(number) ?? null;
+  const from = (number: number) => broker.queues.get(broker.queues.deadLetterQueues.ownOf(name))?.queue.from(number) ?? null;
   for (let queued = from(0); queued !== null; queued = from(queued.number + 1)) {
     const { message } = queued;
     const { content, letter } = fromDeadLetter(message.content);

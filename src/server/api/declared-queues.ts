@@ -53,7 +53,11 @@ export const declaredQueueSchema = z.object({
   fill: fillSchema,
   oldestAt: timestamp.nullable().describe('When the oldest message arrived.'),
   readers: z.number().describe('Number of connected clients that read the queue.'),
-  deadLetters: z.number(),
+  deadLetters: z.number().describe('Those in `DLQ.<name>`. For a named dead-letter queue, its messages.'),
+  deadLetterQueue: z
+    .string()
+    .optional()
+    .describe('The named queue that gets its dead letters. Such a queue has its own name here.'),
   ...queueFacts,
   burstAt: timestamp
     .optional()
@@ -151,7 +155,8 @@ export function* queueReportsOf(server: QueueListDeps, names = sharedQueueNames(
     if (server.broker.queues.get(name) === null && !Object.hasOwn(server.profile.queues, name)) continue;
     const flow = server.queueMeter?.flowOf(server.broker.groups.queue(name));
     const row: Row = Object.assign(rowOf(server, name), factsOf(name), flow ?? {});
-    if (row.isParked === true && row.stall && lacksConsumer(row.stall)) Object.assign(row, { stall: null });
+    const mayStay = row.isParked === true || row.deadLetterQueue === name;
+    if (mayStay && row.stall && lacksConsumer(row.stall)) Object.assign(row, { stall: null });
     const isInDoubt = row.state === 'leftOver' && server.settings?.differs('queues') === true;
     yield isInDoubt ? { ...row, mayBeInOtherProfile: true } : row;
   }
@@ -247,6 +252,8 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
   const found = broker.queues.get(name);
   const { queue, terms, origin = 'profile' } = found ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
+  const { deadLetterQueues } = broker.queues;
+  const deadLetterQueue = deadLetterQueues.isNamed(name) ? name : deadLetterQueues.namedFor(name);
   return {
     name,
     state: queue === undefined ? 'waits' : isInProfile || origin !== 'profile' ? 'ready' : 'leftOver',
@@ -258,7 +265,8 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,
     readers: broker.queues.readersOf(name).filter(({ isAttached }) => isAttached).length,
-    deadLetters: broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0,
+    deadLetters: broker.queues.get(deadLetterQueues.ownOf(name))?.queue.length ?? 0,
+    ...(deadLetterQueue !== null && { deadLetterQueue }),
   };
 }
 

@@ -22,6 +22,12 @@ export const numbersText = (numbers: readonly number[] | undefined): string =>
 export const heldShape = {
   held: z.number().optional().describe('Number of messages that stay because a consumer holds them.'),
   heldNumbers: listOf(z.number()).optional().describe('The first 100 of them.'),
+  unreturned: z
+    .number()
+    .optional()
+    .describe(
+      "Number of messages that stay in a named dead-letter queue, because they have failed in no queue, or in one that is gone or not the operator's.",
+    ),
 };
 
 export const taskIdSchema = z
@@ -36,6 +42,7 @@ export const missingNumbersSchema = listOf(z.number())
 const TYPED = {
   number: z.union([z.number(), z.string()]),
   choice: z.string(),
+  text: z.string(),
   flag: z.union([z.boolean(), z.string()]),
 };
 

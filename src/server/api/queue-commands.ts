@@ -80,7 +80,7 @@ export const queueCommandEndpoint = endpoint({
             if (body.type !== 'return' && body.type !== 'discard')
               return { next: () => inOrder(() => removeAll(server, body, tally)) };
             if (sharedQueue(server, body.name) === null) return unknown(body.name);
-            return changeDeadLetters(server, body.type, { queue: body.name, numbers: body.numbers }, tally);
+            return changeDeadLetters(server, body.type, { queue: body.name, numbers: body.numbers }, tally, context.principal);
           },
         })
       : inOrder(() => configure(server, body));
@@ -134,7 +134,7 @@ async function removeAll(
   const found = sharedQueue(server, body.name);
   if (found === null) return unknown(body.name);
   const isOfLetters = body.type === 'purge' && body.deadLetters === true;
-  const letters = server.broker.queues.get(deadLetterQueueOf(body.name));
+  const letters = server.broker.queues.get(server.broker.queues.deadLetterQueues.ownOf(body.name));
   const prepared = refuseIfPrepared(
     server.broker,
     body.type !== 'purge' ? [found, letters] : [isOfLetters ? letters : found],
@@ -254,7 +254,7 @@ async function pause(server: ServerContext, found: DeclaredQueueView, body: Paus
 async function purge(server: ServerContext, body: Purge, tally: MessageTally): Promise<QueueResult> {
   const refusal = await requireFormat(server, 'managedQueues', body);
   if (refusal !== null) return refusal;
-  const name = body.deadLetters === true ? deadLetterQueueOf(body.name) : body.name;
+  const name = body.deadLetters === true ? server.broker.queues.deadLetterQueues.ownOf(body.name) : body.name;
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {
     const found = server.broker.queues.get(name);

@@ -1,7 +1,7 @@
 /** Gives each task on the messages of a queue the same form: steps of about `STEP_MS`, and its progress for the API. */
 import { createHash } from 'node:crypto';
 import type { ApiRefusal } from '../../admin/index.ts';
-import { bytesText, isDeadLetterQueue } from '../../base/index.ts';
+import { bytesText } from '../../base/index.ts';
 import type { MessageContent } from '../../core/broker/index.ts';
 import { LineError } from '../../core/translation/index.ts';
 import {
@@ -64,7 +64,7 @@ export function searchTask(
   isShown: boolean,
 ): MessageTask {
   const search = queueMessages.search(choice);
-  const [areDead, repeats] = [isDeadLetterQueue(choice.queue), new RepeatCounter()];
+  const [areDead, repeats] = [search.hasDeadLetters, new RepeatCounter()];
   return {
     step: async () => {
       const found: ReturnType<typeof browsedViewOf>[] = [];
@@ -106,9 +106,9 @@ export function changeTask(
     },
     isDone: () => change.isDone,
     progress: () => {
-      const { messages, next, held, heldNumbers, obstacle } = change;
-      const stopped = obstacle && stopOf(obstacle, 'to' in action ? action.to : '', `message ${next}`);
-      return { ...progressOf(change.search), messages, next, held, heldNumbers, ...(stopped && { stopped }) };
+      const { messages, next, held, heldNumbers, obstacle, heldReport } = change;
+      const stopped = obstacle && stopOf(obstacle, change.target, `message ${next}`);
+      return { ...progressOf(change.search), messages, next, held, heldNumbers, ...heldReport, ...(stopped && { stopped }) };
     },
   };
 }

@@ -20,6 +20,7 @@ import {
   refusedResult,
   type AuditEntry,
 } from './admin-endpoint.ts';
+import { moveAction } from './dead-letter-commands.ts';
 import { sharedQueue } from './declared-queues.ts';
 import {
   conditionsIn,
@@ -53,7 +54,7 @@ export const queueMessagesEndpoint = endpoint({
   responseSchema: taskResultSchema,
   needsActive: () => true,
   handle: (server, body, { principal }) =>
-    'task' in body ? proceed(server, body, principal) : start(server, body, principal.name),
+    'task' in body ? proceed(server, body, principal) : start(server, body, principal),
 });
 
 function usesOf(body: Start): QueueUse[] {
@@ -62,11 +63,12 @@ function usesOf(body: Start): QueueUse[] {
 }
 
 /** Changes no message yet, so the request can be repeated, and both servers have the audit entry before any change. */
-async function start(server: ServerContext, body: Start, operator: string): Promise<TaskResult> {
+async function start(server: ServerContext, body: Start, principal: Principal): Promise<TaskResult> {
+  const operator = principal.name;
   const entry = auditEntry(body);
   const tally =
     entry.order === 'queue' ? server.queueMessages.startTally({ ...entry, by: operator }) : undefined;
-  const task = taskOf(server, body, tally);
+  const task = taskOf(server, body, principal, tally);
   recordCommand(server, entry, operator, 'kind' in task ? task : { kind: tally ? 'started' : 'done' });
   if ('kind' in task) {
     if (tally) void server.queueMessages.endTally(tally);
@@ -108,7 +110,7 @@ async function proceed(
     : failedResult(stopped.code, stopped.why);
 }
 
-function taskOf(server: ServerContext, body: Start, tally?: MessageTally): MessageTask | ApiRefusal {
+function taskOf(server: ServerContext, body: Start, operator: Principal, tally?: MessageTally): MessageTask | ApiRefusal {
   for (const name of 'to' in body ? [body.name, body.to] : [body.name])
     if ((sharedQueue(server, name) ?? sharedQueue(server, sourceQueueOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(sourceQueueOf(name)));
@@ -124,12 +126,14 @@ function taskOf(server: ServerContext, body: Start, tally?: MessageTally): Messa
       return searchTask(server, choice, body.type === 'find');
     case 'export':
       return exportTask(server, choice);
-    default:
+    default: {
       if (body.all !== true && (body.numbers ?? body.count) === undefined && !hasConditions(body))
         return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('none'));
-      return body.type === 'move' && body.to === body.name
+      const action = body.type === 'move' ? moveAction(server, { from: body.name, to: body.to }, operator) : body;
+      return action === null
         ? refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'))
-        : changeTask(server, body, choice, tally);
+        : changeTask(server, action, choice, tally);
+    }
   }
 }
 

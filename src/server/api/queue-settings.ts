@@ -6,7 +6,7 @@ import type { DeclaredQueueView } from '../../core/broker/index.ts';
 import { queuesFrom } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
-const VALUES = { number: z.number(), choice: z.string(), flag: z.boolean() };
+const VALUES = { number: z.number(), choice: z.string(), text: z.string(), flag: z.boolean() };
 
 export const queueSettingsShape = {
   from: listOf(z.string()).describe('Filters of the topics whose messages also go to the queue.'),

@@ -1,5 +1,6 @@
 /** Checks what an apply would do to the stores and to existing queues. */
 import {
+  includesFeature,
   sourceQueueOf,
   QUEUE_SETTING_KEYS,
   queueSettingText,
@@ -11,7 +12,7 @@ import { readsQueues } from '../../features/forwards/core/index.ts';
 import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import { hasImpliedPatterns, type Profile } from '../../profile/index.ts';
 import {
-  needsInheritedSettings,
+  featureOfQueues,
   profileQueues,
   queuesFrom,
   dropWarning,
@@ -35,7 +36,8 @@ export function checkQueueChanges(
   next: Profile,
 ): string[] {
   const feature = featureOf(next);
-  const raises = feature !== null && !formats.has(feature) && featureOf(before) === null;
+  const had = featureOf(before);
+  const raises = feature !== null && !formats.has(feature) && (had === null || !includesFeature(had, feature));
   const whyNot = raises ? formats.whyNotRaise(feature) : null;
   if (raises && whyNot !== null)
     throw new SaveError('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(feature, whyNot));
@@ -44,10 +46,10 @@ export function checkQueueChanges(
     const found = broker.queues.get(queue.name);
     if (found === null || found.origin === 'profile') return [];
     const { values, sources } = resolver.explain(resolver.resolve({ ...queue, origin: 'profile' }));
-    const had = resolver.explain(found).values;
+    const previous = resolver.explain(found).values;
     const lost = QUEUE_SETTING_KEYS.filter(
-      (key) => had[key] !== values[key] && sources[key] !== `queues.${queue.name}`,
-    ).map((key) => `${key}: ${queueSettingText(key, had[key])}`);
+      (key) => previous[key] !== values[key] && sources[key] !== `queues.${queue.name}`,
+    ).map((key) => `${key}: ${queueSettingText(key, previous[key])}`);
     return lost.length === 0
       ? []
       : [
@@ -75,7 +77,8 @@ export function checkQueueChanges(
 
 function featureOf(profile: Profile): Feature | null {
   const { queues, queueSettings, forwards } = profile;
-  if (needsInheritedSettings(queuesFrom(queues), queueSettings, hasImpliedPatterns(profile)))
-    return 'inheritedSettings';
-  return readsQueues(forwards) ? 'queueForwards' : null;
+  return (
+    featureOfQueues(queuesFrom(queues), queueSettings, hasImpliedPatterns(profile)) ??
+    (readsQueues(forwards) ? 'queueForwards' : null)
+  );
 }

@@ -75,7 +75,8 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
     autoQueues: profile.autoQueues,
     mqtt: { queueMessagesMax: 9, queueSizeMax: 1e6, queueWhenFull: 'dropOldest' },
     patterns: () => profile.queueSettings,
-    isFormatInUse: () => formats.current.store >= 5,
+    isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+    isFormatInUse: (feature) => formats.has(feature),
   });
   const declarations = { whyNot: null as string | null };
   const api = new EndpointHarness({

@@ -7,7 +7,6 @@
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
-import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { QueuedQos } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
@@ -58,7 +57,6 @@ export class DurableGroup implements StoredFailures {
     const isQueue = 'declared' in stored && stored.declared.terms?.subscription === undefined;
     const index = isQueue ? new IdIndex(queue, deps.idIndexes) : null;
     this.source = new DispatchQueue(queue, 'declared' in stored, this, index);
-    this.source.hasDeadLetters = 'declared' in stored && isDeadLetterQueue(stored.declared.name);
     this.#checkpoints = deps.checkpoints;
     this.#wasStored = deps.wasStored;
     if (!this.#wasStored) this.#checkpoints.markDirty(this);
@@ -92,8 +90,9 @@ export class DurableGroup implements StoredFailures {
     if ('declared' in this.#stored) this.#store({ ...this.#stored, declared });
   }
 
-  add(message: Message, qos: QueuedQos): void {
+  add(message: Message, qos: QueuedQos, annotations: Uint8Array | null = null): void {
     if (this.source.add(message, qos)) this.#checkpoints.markDirty(this);
+    if (annotations !== null) this.failures.add(this.queue.next - 1, 0, annotations);
   }
 
   restorePriorities(value: Buffer): void {

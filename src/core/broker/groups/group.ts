@@ -19,7 +19,7 @@
 import { assert, required } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
-import { isDeadLetterQueue, type FailedMessage } from '../operations/dead-letters.ts';
+import type { FailedMessage } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf } from '../operations/delivery.ts';
 import { Message, NO_OP_ID, type OpId } from '../operations/message.ts';
@@ -220,7 +220,7 @@ export class Group implements DispatchableGroup {
           annotations,
           delayMs === undefined ? undefined : at + delayMs,
         );
-      if (isDeadLetterQueue(declared.name)) return false;
+      if (durable.source.hasDeadLetters) return false;
       return isFinal || (isCounted && hasFailedTooOften(declared, durable.failuresOf(number)));
     });
   }
@@ -268,7 +268,7 @@ export class Group implements DispatchableGroup {
     const source = durable?.source ?? this.#local;
     const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
     if (limits === 'overfill' && durable !== null && bounds.whenFull === 'refuse') {
-      durable.add(message, qos);
+      durable.add(message, qos, annotations);
       return this.dispatcher.onMessageAdded();
     }
     // A will or a message with QoS 0 has no publisher that could be told of a refusal.
@@ -280,8 +280,8 @@ export class Group implements DispatchableGroup {
       this.dispatcher.settled(source.unackedOf(number), source.remove(number)),
     );
     if (dropped > 0) this.countDropped(message, dropped);
-    if (hasSpace) (durable ?? source).add(message, qos);
-    if (hasSpace && annotations !== null) durable?.failures.add(durable.queue.next - 1, 0, annotations);
+    if (hasSpace && durable !== null) durable.add(message, qos, annotations);
+    else if (hasSpace) source.add(message, qos);
     this.dispatcher.onMessageAdded();
   }
 
@@ -291,12 +291,11 @@ export class Group implements DispatchableGroup {
     return (
       declared !== null &&
       this.policy.directDelivery &&
-      !isDeadLetterQueue(declared.name) &&
       message.bytes <= DIRECT_BYTES_MAX &&
       message.groupId === null &&
       message.deliverAt === null &&
       !message.hasExpired(now) &&
-      this.#durable !== null &&
+      this.#durable?.source.hasDeadLetters === false &&
       !isFullFor(this.#durable.queue, declared.settings.bounds, message) &&
       this.dispatcher.deliverDirect(message, now)
     );

@@ -21,11 +21,11 @@ export const writeNumbers = (writer: ByteWriter, numbers: readonly number[]): vo
 
 export const numbersIn = (reader: ByteReader): number[] => readList(reader, () => reader.u64());
 
-const [QOS, RETAINED, PROPERTIES, EXPIRES, ARRIVED, HEADER] = [3, 4, 8, 16, 32, 64] as const;
+const [QOS, RETAINED, PROPERTIES, EXPIRES, ARRIVED, HEADER, TRUSTED] = [3, 4, 8, 16, 32, 64, 128] as const;
 
 /**
  * Flags (1 and 2: QoS, 4: retained, 8: has properties, 16: expires, 32: has its time of arrival, 64: has a header,
- * since format 4), address, payload, properties if any, u64 expiresAt if any, u64 arrivedAt if any, header if any.
+ * since format 4, 128: has a trusted origin, since format 7), address, payload, properties if any, u64 expiresAt if any, u64 arrivedAt if any, header if any.
  */
 export function encodeContent(writer: ByteWriter, content: MessageContent): void {
   const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } = content;
@@ -33,7 +33,8 @@ export function encodeContent(writer: ByteWriter, content: MessageContent): void
     (properties.length > 0 ? PROPERTIES : 0) +
     (expiresAt === null ? 0 : EXPIRES) +
     (arrivedAt === undefined ? 0 : ARRIVED) +
-    (header === undefined ? 0 : HEADER);
+    (header === undefined ? 0 : HEADER) +
+    (content.hasTrustedOrigin ? TRUSTED : 0);
   writer
     .u8(qos + (isRetained ? RETAINED : 0) + has)
     .text(address)
@@ -54,7 +55,9 @@ export function decodeContent(reader: ByteReader): MessageContent {
   const arrivedAt = (bits & ARRIVED) === 0 ? undefined : reader.u64();
   const header = (bits & HEADER) === 0 ? undefined : decodeHeader(reader);
   const isRetained = (bits & RETAINED) !== 0;
-  return { address, payload, qos: qosFrom(bits & QOS), isRetained, properties, expiresAt, arrivedAt, header };
+  const qos = qosFrom(bits & QOS);
+  const content = { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
+  return (bits & TRUSTED) === 0 ? content : { ...content, hasTrustedOrigin: true };
 }
 
 const AMQP_FORMAT = 1;

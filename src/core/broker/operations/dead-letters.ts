@@ -18,6 +18,13 @@ export const DEAD_LETTER_SETTINGS: QueueSettings = {
   failuresMax: 0,
 };
 
+/** The same for one that the setting `deadLetterQueue` names. It takes dead letters above its limits. */
+export const NAMED_DEAD_LETTER_SETTINGS: QueueSettings = {
+  ...DEAD_LETTER_SETTINGS,
+  qos: 1,
+  bounds: { ...DEAD_LETTER_SETTINGS.bounds, whenFull: 'refuse' },
+};
+
 /** A message that has left its queue to become a dead letter, with the annotations that consumers have added. */
 export type FailedMessage = Readonly<{
   message: Message;
@@ -43,6 +50,17 @@ export const asDeadLetter = (content: MessageContent, { queue, why, at }: DeadLe
   }),
 });
 
+/** The same for a named dead-letter queue. It has no expiry, because that queue may become an ordinary one again. */
+export const asNamedDeadLetter = (content: MessageContent, letter: DeadLetter): MessageContent => ({
+  ...asDeadLetter(content, letter),
+  expiresAt: null,
+  hasTrustedOrigin: true,
+});
+
+/** Returns the queue in which a message of a named dead-letter queue has failed; null if a client has sent it there. */
+export const trustedOriginOf = (content: MessageContent): string | null =>
+  content.hasTrustedOrigin ? userProperty(content.properties, QUEUE) : null;
+
 export const isDeadLetter = ({ properties }: Pick<MessageContent, 'properties'>): boolean =>
   userProperty(properties, QUEUE) !== null;
 
@@ -55,5 +73,6 @@ export function fromDeadLetter(
   if (queue === null) return { content, letter: null };
   const letter = { queue, why: property(REASON) ?? '', at: Date.parse(property(TIME) ?? '') };
   const removed = { [QUEUE]: undefined, [REASON]: undefined, [TIME]: undefined };
-  return { content: { ...content, properties: withUserProperties(content.properties, removed) }, letter };
+  const { hasTrustedOrigin: _, ...rest } = content;
+  return { content: { ...rest, properties: withUserProperties(content.properties, removed) }, letter };
 }

@@ -56,6 +56,8 @@ export type MessageContent = Readonly<{
   arrivedAt?: number | undefined;
   /** Absent in an MQTT message. If present, only `core/translation` can read the payload. Copy it with the payload. */
   header?: MessageHeader | undefined;
+  /** The server has put it into a named dead-letter queue, so no client has written its origin. Needs format 7. */
+  hasTrustedOrigin?: true | undefined;
 }>;
 
 export type MessageTimes = Pick<MessageContent, 'arrivedAt' | 'expiresAt'> & Pick<MessageHeader, 'deliverAt'>;
@@ -71,6 +73,7 @@ export class Message {
   readonly expiresAt: number | null;
   readonly arrivedAt: number | undefined;
   readonly header: MessageHeader | undefined;
+  readonly hasTrustedOrigin: true | undefined;
   /** Number of replicated queues and retained topics that hold the message and are not stored yet. */
   refs = 0;
   /** Number of its slots in queues that are only in memory (see local-queues.ts). */
@@ -91,6 +94,7 @@ export class Message {
     this.expiresAt = content.expiresAt;
     this.arrivedAt = content.arrivedAt;
     this.header = content.header;
+    this.hasTrustedOrigin = content.hasTrustedOrigin;
     this.#payload = content.payload;
     this.#properties = content.properties;
   }
@@ -112,7 +116,8 @@ export class Message {
   /** What its publisher supplied, for another message. */
   get content(): MessageContent {
     const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header } = this;
-    return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
+    const content = { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
+    return this.hasTrustedOrigin ? { ...content, hasTrustedOrigin: true } : content;
   }
 
   /** From 0 to 9, the highest. */

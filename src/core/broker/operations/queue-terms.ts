@@ -112,6 +112,8 @@ const TERMS = {
   ownSettings: term(12, text, 'setting'),
   /** The selector has the meaning `revised`: see `SelectorUse`. */
   isSelectorRevised: term(13, flag),
+  /** The setting of this name, unless it has its default. Since format 7. */
+  deadLetterQueue: term(14, text, 'setting', 'adopted'),
 };
 
 export type QueueTerms = {

@@ -2,7 +2,7 @@
  * A queue's policy: its settings, by the keys that operators know. Dispatch reads only this. The settings that matter when
  * an entry is applied are also stored in the queue's declaration, so that both servers decide alike.
  */
-import { QUEUE_DEFAULTS, type QueueSettingValues } from '../../../base/index.ts';
+import { OWN_DEAD_LETTER_QUEUE, QUEUE_DEFAULTS, type QueueSettingValues } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 
 export type QueuePolicy = QueueSettingValues;
@@ -33,6 +33,7 @@ export function withSettings(
       keepsExpired: values.whenExpired === 'deadLetter',
       redelivery: backoff.delayMs === 0 ? undefined : backoff,
       keepsOrder: values.keepOrder,
+      deadLetterQueue: values.deadLetterQueue === OWN_DEAD_LETTER_QUEUE ? undefined : values.deadLetterQueue,
     },
   };
 }
@@ -48,6 +49,7 @@ export const settingsOf = (
   whenFull: bounds.whenFull === 'dropOldest' ? 'dropOldest' : 'refuse',
   whenExpired: terms.keepsExpired === true ? 'deadLetter' : 'drop',
   failuresMax,
+  deadLetterQueue: terms.deadLetterQueue ?? OWN_DEAD_LETTER_QUEUE,
   redeliveryDelay: terms.redelivery?.delayMs ?? 0,
   redeliveryImmediate: terms.redelivery?.immediate ?? unused.redeliveryImmediate,
   redeliveryMultiplier: terms.redelivery?.multiplier ?? unused.redeliveryMultiplier,

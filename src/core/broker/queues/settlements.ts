@@ -2,7 +2,6 @@
  * Settles the messages that a dispatcher has given out, or that no member will get: removes them, requeues them or makes
  * them dead letters. Changes to the durable queue are collected as operations. Only the active server does this.
  */
-import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
@@ -70,8 +69,7 @@ export class Settlements {
   }
 
   get isDeadLetterQueue(): boolean {
-    const { declared } = this.#group;
-    return declared !== null && isDeadLetterQueue(declared.name);
+    return this.#group.durable?.source.hasDeadLetters === true;
   }
 
   /** Removes a message that a member has, or that is marked as leaving. */
@@ -217,7 +215,8 @@ export class Settlements {
   #hasOneAttemptLeft({ source, number }: UnackedDelivery): boolean {
     const { declared } = this.#group;
     const failures = source.failuresOf(number) + 1;
-    return declared === null ? failures >= LOCAL_FAILURES_MAX : hasFailedTooOften(declared, failures);
+    if (declared === null) return failures >= LOCAL_FAILURES_MAX;
+    return !this.isDeadLetterQueue && hasFailedTooOften(declared, failures);
   }
 
   /** Tries the message alone from now on, if its next failure is its last or makes it wait. Returns false if nothing changes. */

@@ -5,11 +5,13 @@
 import { sourceQueueOf, turnsOf, type Clock } from '../../../base/index.ts';
 import {
   asDeadLetter,
+  asNamedDeadLetter,
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
   fromDeadLetter,
   isDeadLetterQueue,
   queueAddress,
+  trustedOriginOf,
   type Broker,
   type DeclaredQueueView,
   type MessageContent,
@@ -57,11 +59,16 @@ export function batchLimit(clock: Clock): (steps: number, bytes: number) => bool
   return (steps, bytes) => (stepsLeft -= steps) > 0 && (bytesLeft -= bytes) > 0;
 }
 
+/** `origin`: the queue that a dead letter belongs to. It never comes from a client. */
+export type MovedMessage = ReturnType<typeof importLine>;
+
 /** Returns a message as it leaves this queue. A dead letter does not expire, and loses the properties of a dead letter. */
-export function leaving(queue: string, stored: MessageContent): ReturnType<typeof fromDeadLetter> {
-  if (!isDeadLetterQueue(queue)) return { content: stored, letter: null };
+export function leaving({ queues }: Pick<Broker, 'queues'>, queue: string, stored: MessageContent): MovedMessage {
+  const isOwn = isDeadLetterQueue(queue) && !queues.deadLetterQueues.isNamed(queue);
+  const origin = trustedOriginOf(stored) ?? (isOwn ? sourceQueueOf(queue) : null);
+  if (origin === null && !queues.deadLetterQueues.has(queue)) return { content: stored, letter: null, origin };
   const { content, letter } = fromDeadLetter(stored);
-  return { content: withoutExpiry(content), letter };
+  return { content: withoutExpiry(content), letter, origin };
 }
 
 /** Upper limit of the bytes that are added to a dead letter, without the name of its queue. */
@@ -72,7 +79,9 @@ export function deadLetterSpace(
   { queues }: Pick<Broker, 'queues'>,
   name: string,
 ): (bytes: number) => boolean {
-  const letters = queues.get(deadLetterQueueOf(name));
+  const named = queues.deadLetterQueues.namedFor(name);
+  const letters = queues.get(named ?? deadLetterQueueOf(name));
+  if (named !== null && letters?.settings.bounds.whenFull !== 'dropOldest') return () => true;
   const { bounds } = letters?.settings ?? DEAD_LETTER_SETTINGS;
   let [messages, bytes] = [letters?.queue.length ?? 0, letters?.queue.bytes ?? 0];
   return (more) =>
@@ -84,22 +93,21 @@ export function deadLetterSpace(
 export function entering(
   { broker, pairClock }: ConnectionContext,
   name: string,
-  { content: given, letter }: ReturnType<typeof importLine>,
+  { content: given, letter, origin }: MovedMessage,
 ): MessageContent {
   const content = withStoredHops(given, null);
-  const owner = broker.queues.get(sourceQueueOf(name));
+  const isNamed = broker.queues.deadLetterQueues.isNamed(name);
+  const cause = { why: letter?.why ?? 'an operator put it here', at: letter?.at || pairClock.now() };
+  if (isNamed && origin !== null) return asNamedDeadLetter(content, { queue: origin, ...cause });
+  const owner = broker.queues.get(isNamed ? name : sourceQueueOf(name));
   const addressed =
     owner?.settings.readers !== 'clients' || !content.address.startsWith(queueAddress(''))
       ? content
       : owner.origin === 'subscription'
         ? withOriginalTopic(content)
         : withQueue(content, owner.name);
-  return isDeadLetterQueue(name)
-    ? asDeadLetter(addressed, {
-        queue: sourceQueueOf(name),
-        why: letter?.why ?? 'an operator put it here',
-        at: letter?.at || pairClock.now(),
-      })
+  return isDeadLetterQueue(name) && !isNamed
+    ? asDeadLetter(addressed, { queue: sourceQueueOf(name), ...cause })
     : addressed;
 }
 

@@ -1,5 +1,5 @@
-/** Moves, copies, deletes or sets aside the messages that a search finds, one batch at a time. */
-import { queuedBytes, type MessageContent, type Op } from '../../../core/broker/index.ts';
+/** Moves, copies, returns, deletes or sets aside the messages that a search finds, one batch at a time. */
+import { queuedBytes, type MessageContent, type Op, type QueuedMessage } from '../../../core/broker/index.ts';
 import {
   batchLimit,
   BatchTarget,
@@ -16,8 +16,11 @@ import type { MessageTally } from './message-tally.ts';
 
 /** `to`: the name of a declared queue, or of its dead letters. `includesHeld`: also those that a consumer holds. */
 export type ChangeAction = Readonly<
-  { type: 'move' | 'copy'; to: string } | { type: 'delete'; includesHeld?: true } | SetAside
+  { type: 'move' | 'copy'; to: string } | { type: 'delete'; includesHeld?: true } | Return | SetAside
 >;
+
+/** Moves each message of a named dead-letter queue to its own queue. */
+type Return = Readonly<{ type: 'return'; mayEnter: (queue: string) => boolean }>;
 
 /** Makes dead letters of the messages, also in the backlog of a forward. */
 type SetAside = Readonly<{
@@ -30,8 +33,8 @@ type SetAside = Readonly<{
   until?: number | undefined;
 }>;
 
-/** `content`: null unless it enters another queue. */
-type Chosen = Readonly<{ number: number; content: MessageContent | null }>;
+/** `entry`: null unless it enters another queue. */
+type Chosen = Readonly<{ number: number; entry: Readonly<{ to: string; content: MessageContent }> | null }>;
 
 const HELD_NUMBERS_MAX = 100;
 
@@ -42,7 +45,11 @@ export class MessageChange {
   /** Number of messages that stay because a consumer has them, and the first of these. */
   held = 0;
   readonly heldNumbers: number[] = [];
+  /** Number of messages that a return leaves, because their queue is not known, is gone, or is not the operator's. */
+  unreturned = 0;
   obstacle: Obstacle | null = null;
+  /** The queue that the last message was meant for. */
+  target = '';
   /** The work is done for all lower numbers. */
   next: number;
   #isPastEnd = false;
@@ -67,8 +74,10 @@ export class MessageChange {
     return (this.#action.type === 'setAside' ? (this.#action.count ?? Infinity) : Infinity) - this.messages;
   }
 
-  get heldReport(): Readonly<{ held?: number; heldNumbers?: readonly number[] }> {
-    return this.held === 0 ? {} : { held: this.held, heldNumbers: this.heldNumbers };
+  /** The messages that stay. */
+  get heldReport(): Readonly<{ held?: number; heldNumbers?: readonly number[]; unreturned?: number }> {
+    const { held, heldNumbers, unreturned } = this;
+    return { ...(held > 0 && { held, heldNumbers }), ...(unreturned > 0 && { unreturned }) };
   }
 
   /** Commits at most one batch. Wait for it before the next call. */
@@ -103,11 +112,15 @@ export class MessageChange {
       if (action.type === 'setAside' && action.until !== undefined)
         this.#isPastEnd = (queued.message.arrivedAt ?? Infinity) >= action.until;
       if (this.#isPastEnd) return false;
-      const content =
-        'to' in action ? entering(context, action.to, leaving(search.name, queued.message.content)) : null;
+      const entry = this.#entryOf(queued);
+      if (action.type === 'return' && entry === null) {
+        this.unreturned += 1;
+        return true;
+      }
+      const content = entry?.content ?? null;
       const steps = stepsToRead(number, batch.at(-1)?.number);
       const copied = action.type === 'setAside' ? queued.message.bytes : 0;
-      batch.push({ number, content });
+      batch.push({ number, entry });
       return (
         count(steps, content === null ? copied : sizeOf(content) + content.address.length) &&
         batch.length < this.#wanted
@@ -116,29 +129,42 @@ export class MessageChange {
     return batch;
   }
 
+  #entryOf(queued: QueuedMessage): Chosen['entry'] {
+    const [{ context }, action] = [this.#host, this.#action];
+    if (action.type === 'delete' || action.type === 'setAside') return null;
+    const moved = leaving(context.broker, this.search.name, queued.message.content);
+    const to = action.type === 'return' ? moved.origin : action.to;
+    const mayEnter = (queue: string): boolean =>
+      action.type !== 'return' || (context.broker.queues.get(queue) !== null && action.mayEnter(queue));
+    return to !== null && mayEnter(to) ? { to, content: entering(context, to, moved) } : null;
+  }
+
   /** Adds the numbers of the messages that the operations change to `taken`. */
   #decide(batch: readonly Chosen[], taken: number[]): Readonly<{ ops: Op[]; stoppedAt: number | null }> {
     const [{ context }, action, { name, queue }] = [this.#host, this.#action, this.search];
     const { broker } = context;
-    const target = 'to' in action ? new BatchTarget(broker, action.to) : null;
+    const targets = new Map<string, BatchTarget>();
     const fits = action.type === 'setAside' ? deadLetterSpace(broker, name) : null;
     const isCopy = action.type === 'copy';
     let stoppedAt: number | null = null;
-    for (const { number, content } of batch) {
+    for (const { number, entry } of batch) {
       const queued = queue?.get(number);
       if (!queued) {
         this.search.noteGone(number);
         continue;
       }
+      this.target = entry?.to ?? '';
+      const target = entry && (targets.get(entry.to) ?? new BatchTarget(broker, entry.to));
+      if (target !== null) targets.set(this.target, target);
       this.obstacle =
-        isCopy && context.isDiskFull() ? 'diskFull' : ((content && target?.obstacleFor(content)) ?? null);
+        isCopy && context.isDiskFull() ? 'diskFull' : ((entry && target?.obstacleFor(entry.content)) ?? null);
       if (fits?.(queuedBytes(queued)) === false) this.obstacle = 'full';
       if (this.obstacle !== null) {
         stoppedAt = number;
         break;
       }
       if (this.#reserve(number)) {
-        if (content !== null) target?.add(content);
+        if (entry !== null) target?.add(entry.content);
         taken.push(number);
       } else if ((this.held += 1) <= HELD_NUMBERS_MAX) this.heldNumbers.push(number);
     }
@@ -158,7 +184,7 @@ export class MessageChange {
           ? { type: 'barrier' }
           : { type: 'settleShared', group, numbers: taken };
     return {
-      ops: [...(target?.ops ?? []), last, ...(this.#tally?.addNumbers(queue, taken) ?? [])],
+      ops: [...[...targets.values()].flatMap(({ ops }) => ops), last, ...(this.#tally?.addNumbers(queue, taken) ?? [])],
       stoppedAt,
     };
   }

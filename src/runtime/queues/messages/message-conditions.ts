@@ -3,6 +3,7 @@ import { STEP_BYTES } from '../../../base/index.ts';
 import {
   cachedFieldsOf,
   fromDeadLetter,
+  trustedOriginOf,
   isSelected,
   queuedBytes,
   stepsToSelect,
@@ -24,6 +25,8 @@ export type MessageConditions = Readonly<{
   text?: string | undefined;
   /** A part of its body, headers or properties, in upper or lower case. */
   anywhere?: string | undefined;
+  /** The queue in which a message of a named dead-letter queue has failed. */
+  origin?: string | undefined;
   /** Wall times. A dead letter has arrived when it became one. */
   arrivedBefore?: number | undefined;
   arrivedAfter?: number | undefined;
@@ -71,6 +74,7 @@ export class MessageMatcher {
   matches(queued: QueuedMessage): boolean {
     const { selector, anywhere } = this.#conditions;
     return (
+      this.hasOrigin(queued) &&
       this.#isInPeriod(queued) &&
       (this.#ids === null ||
         this.#ids.includes(cachedFieldsOf(queued.message, this.#headers)('JMSMessageID'))) &&
@@ -78,6 +82,11 @@ export class MessageMatcher {
       (this.#text === null || bodyIncludes(queued.message, this.#text)) &&
       (anywhere === undefined || hasAnywhere(queued.message.content, anywhere.toLowerCase()))
     );
+  }
+
+  hasOrigin(queued: QueuedMessage): boolean {
+    const { origin } = this.#conditions;
+    return origin === undefined || trustedOriginOf(queued.message) === origin;
   }
 
   /** A message whose arrival was not recorded is in no period. */

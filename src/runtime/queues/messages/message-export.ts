@@ -30,8 +30,8 @@ export class MessageExport {
     const [turns, clock] = [turnsOf(this.#context.clock), this.#context.pairClock];
     if (this.#fill())
       await this.search.scan(({ number, message }) => {
-        const { content, letter } = leaving(this.search.name, message.content);
-        this.#parts = exportLine(content, { number, letter, clock });
+        const { content, letter, origin } = leaving(this.#context.broker, this.search.name, message.content);
+        this.#parts = exportLine(content, { number, letter, clock, origin: message.hasTrustedOrigin ? origin : null });
         turns.count(LINE_STEPS);
         return this.#fill();
       });

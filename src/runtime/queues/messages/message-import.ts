@@ -139,7 +139,7 @@ export class MessageImport {
     const topic = owner?.origin === 'subscription' ? owner.settings.filters[0] : undefined;
     const address = topic ?? queueAddress(sourceQueueOf(queue));
     const now = context.pairClock.now();
-    const { content, letter } = importLine(line, {
+    const { content, ...asLetter } = importLine(line, {
       address,
       now,
       clock: context.pairClock,
@@ -152,12 +152,12 @@ export class MessageImport {
     checkProtocol(content);
     const entered = entering(context, queue, {
       content: removesExpiry ? withoutExpiry(content) : content,
-      letter,
+      ...asLetter,
     });
     // It keeps its retain flag, but is not retained. Only its own queue gets it, and `#commit` checks the space there.
     const admitted = admission.admit({ ...entered, isRetained: false }, '', now, false);
     if ('reason' in admitted) throw new LineError(`its message is refused, because ${admitted.why}`);
-    return { ...admitted, isRetained: entered.isRetained };
+    return { ...entered, ...admitted, isRetained: entered.isRetained };
   }
 
   async #commit(batch: readonly Parsed[]): Promise<void> {

@@ -3,7 +3,6 @@ import { turnsOf, type Clock, type SlicedWork } from '../../../base/index.ts';
 import {
   opIdText,
   readMessage,
-  isDeadLetterQueue,
   type Broker,
   type MessageQueue,
   type QueuedMessage,
@@ -13,7 +12,7 @@ import { MessageMatcher, type MessageConditions } from './message-conditions.ts'
 /** A message must meet all conditions. */
 export type MessageChoice = MessageConditions &
   Readonly<{
-    /** The name of a declared queue, which may be that of dead letters. */
+    /** The name of a declared queue, or of its dead letters: see `DeadLetterQueues.locate`. */
     queue: string;
     numbers?: readonly number[] | undefined;
     /** Its number is at least `from`, and below `before`. */
@@ -30,12 +29,13 @@ type Deps = Readonly<{ broker: Pick<Broker, 'queues' | 'headers'>; clock: Clock 
 
 /** The same on both servers. It changes when the queue is purged, or deleted and created again. */
 export function queueIdOf({ queues }: Pick<Broker, 'queues'>, name: string): string {
-  const found = queues.get(name);
+  const found = queues.get(queues.deadLetterQueues.locate(name).name);
   return found === null ? '' : opIdText(found.opId);
 }
 
 export class MessageSearch {
   readonly name: string;
+  readonly hasDeadLetters: boolean;
   readonly queueId: string;
   /** Messages that arrive during the search are left out, so that it ends. */
   readonly before: number;
@@ -56,12 +56,15 @@ export class MessageSearch {
   readonly #matcher: MessageMatcher;
 
   constructor(deps: Deps, choice: MessageChoice) {
-    const { queue, numbers, from = 0, before = Infinity } = choice;
+    const { numbers, from = 0, before = Infinity } = choice;
+    const { deadLetterQueues } = deps.broker.queues;
+    const { name: queue, origin } = deadLetterQueues.locate(choice.queue);
+    this.hasDeadLetters = deadLetterQueues.has(queue);
     this.#deps = deps;
     this.#choice = choice;
     this.#queue = deps.broker.queues.get(queue)?.queue;
     this.#numbers = numbers && [...new Set(numbers)].filter((number) => number >= from).sort((a, b) => b - a);
-    this.#matcher = new MessageMatcher(deps.broker.headers, choice, isDeadLetterQueue(queue));
+    this.#matcher = new MessageMatcher(deps.broker.headers, { ...choice, origin }, this.hasDeadLetters);
     this.name = queue;
     this.queueId = queueIdOf(deps.broker, queue);
     this.next = from;
@@ -115,7 +118,7 @@ export class MessageSearch {
         if (this.#matcher.matches(queued)) {
           wantsMore = take(queued);
           this.isDone = (this.matches += 1) >= (this.#choice.count ?? Infinity);
-        }
+        } else if (number !== undefined && !this.#matcher.hasOrigin(queued)) this.missing.push(number);
         this.checked += 1;
         this.next = queued.number + 1;
         yield steps;

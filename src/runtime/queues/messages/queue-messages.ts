@@ -87,7 +87,6 @@ export class QueueMessages implements BrokerPlugin {
     return new MessageSearch(this.#context, choice);
   }
 
-  /** To return dead letters, move them to their queue. */
   change(action: ChangeAction, choice: MessageChoice, tally?: MessageTally): MessageChange {
     return new MessageChange(this.#host(), action, this.search(choice), tally);
   }

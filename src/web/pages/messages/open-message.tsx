@@ -60,6 +60,7 @@ export function OpenMessage({
             : [
                 ['why', visibleText(deadLetter.why)],
                 ['since', dateText(deadLetter.at)],
+                ...(deadLetter.queue === undefined ? [] : [['failed in', visibleText(deadLetter.queue)] as const]),
               ]
         }
       >

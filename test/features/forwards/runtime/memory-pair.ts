@@ -260,7 +260,7 @@ export class MemoryPair {
             queues: () => forwardQueues(forwards()),
             log: { write: (line) => void this.lines.push(line) },
             formats: ALL_FORMATS,
-            needsInheritedSettings: () => false,
+            neededFeature: () => null,
             onReleased: () => undefined,
             onDeclared: () => late.forwards?.declared(),
           })),

@@ -1,0 +1,72 @@
+/**
+ * Knows which queues have dead letters. Those of a queue go to `DLQ.<queue>`, or to the *named* dead-letter queue of its setting
+ * `deadLetterQueue`. A queue is such a one as long as the setting of any queue matches its name.
+ */
+import { matchesPattern } from '../../base/index.ts';
+import type { DeclaredQueueView } from './declared-queues.ts';
+import { deadLetterQueueOf, isDeadLetterQueue, sourceQueueOf } from './operations/dead-letters.ts';
+
+/** `origin`: only the dead letters of this queue are meant. */
+export type MessagePlace = Readonly<{ name: string; origin?: string }>;
+
+export class DeadLetterQueues {
+  /** Changes whenever the result of `isNamed` may change. */
+  version = 0;
+  /** The values of the setting, each with the number of queues that have it. */
+  readonly #patterns = new Map<string, number>();
+  readonly #queueOf: (name: string) => DeclaredQueueView | null;
+
+  constructor(queueOf: (name: string) => DeclaredQueueView | null) {
+    this.#queueOf = queueOf;
+  }
+
+  /** Call this for each queue that comes or goes. */
+  count({ terms }: DeclaredQueueView, change: 1 | -1): void {
+    const pattern = terms?.deadLetterQueue;
+    if (pattern === undefined) return;
+    const before = this.#patterns.get(pattern) ?? 0;
+    if (before + change === 0) this.#patterns.delete(pattern);
+    else this.#patterns.set(pattern, before + change);
+    if (before === 0 || before + change === 0) this.version += 1;
+  }
+
+  isNamed(name: string): boolean {
+    // Only subscriptions and the server's own queues have a # in their names.
+    if (this.#patterns.size === 0 || name.includes('#')) return false;
+    return [...this.#patterns.keys()].some((pattern) => matchesPattern(name, pattern));
+  }
+
+  /** True for both kinds. */
+  has(name: string): boolean {
+    return isDeadLetterQueue(name) || this.isNamed(name);
+  }
+
+  /** Returns the named queue that gets the dead letters of this one; null if `DLQ.<name>` does. */
+  namedFor(name: string): string | null {
+    const { terms, origin } = this.#queueOf(name) ?? {};
+    const pattern = terms?.deadLetterQueue;
+    // The dead letters of a temporary queue end with it, and count towards its owner's quota.
+    if (pattern === undefined || origin === 'temporary' || this.has(name)) return null;
+    const named = pattern.replace('*', () => name);
+    return named.includes('#') ? null : named;
+  }
+
+  /**
+   * Returns where the messages are that an operator means by this name. While `DLQ.<queue>` has none, it stands for that queue's
+   * dead letters in the named queue. If the queue is itself a named one, it stands for all its messages.
+   */
+  locate(name: string): MessagePlace {
+    const source = sourceQueueOf(name);
+    if (source === name || this.#queueOf(name)?.queue.length || this.isNamed(name)) return { name };
+    if (this.isNamed(source)) return { name: source };
+    const named = this.namedFor(source);
+    return named === null ? { name } : { name: named, origin: source };
+  }
+
+  /** Returns the queue that has the dead letters of this one, and no others. */
+  ownOf(name: string): string {
+    const own = deadLetterQueueOf(name);
+    const place = this.locate(own);
+    return place.origin === undefined ? place.name : own;
+  }
+}
