@@ -31,6 +31,8 @@ export const FEATURE_FORMATS = {
   xa: 7,
   /** Dead letters in a queue of any name, which may be shared. */
   namedDeadLetterQueues: 7,
+  /** `timeToLive`, `prefetchMax` and `rejectedRetries` among the settings that a command has given to a queue. */
+  deliverySettings: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURE_FORMATS;

@@ -154,7 +154,12 @@ export {
   type CauseTraits,
   type ProblemCause,
 } from './problem-causes.ts';
-export { deadLetterQueueOf, isDeadLetterQueue, OWN_DEAD_LETTER_QUEUE, sourceQueueOf } from './dead-letter-queue.ts';
+export {
+  deadLetterQueueOf,
+  isDeadLetterQueue,
+  OWN_DEAD_LETTER_QUEUE,
+  sourceQueueOf,
+} from './dead-letter-queue.ts';
 export { ALL_LINKS_BYTES_MAX, type MemoryUse } from './memory-use.ts';
 export { addToTopN } from './top-n.ts';
 export { activeMqPatternIssue, matchesActiveMqPattern } from './activemq-pattern.ts';

@@ -46,6 +46,14 @@ export const QUEUE_SETTINGS = {
     ),
     { refuse: 'refuse new messages', dropOldest: 'drop the oldest messages' },
   ),
+  timeToLive: setting('Default time to live (0: none)', 'deliverySettings', {
+    ...milliseconds(
+      0,
+      'A new message without an expiry expires after this time. Dead letters and moved messages get none. 0: none.',
+      { min: 0, max: 3650 * 86_400_000 },
+    ),
+    needsUnit: true,
+  }),
   whenExpired: setting(
     'When a message expires',
     'managedQueues',
@@ -62,6 +70,15 @@ export const QUEUE_SETTINGS = {
     count(
       20,
       'Number of its own failures after which a message becomes a dead letter. docs/reference/queues.md says what counts as one. 0: never.',
+      { min: 0, max: 65_535 },
+    ),
+  ),
+  rejectedRetries: setting(
+    'Retries of a rejected message',
+    'deliverySettings',
+    count(
+      0,
+      'A message that a client rejects or gives up on is delivered again, with backoff, unless it has already failed this often. 0: it becomes a dead letter at once.',
       { min: 0, max: 65_535 },
     ),
   ),
@@ -113,6 +130,14 @@ export const QUEUE_SETTINGS = {
       'Messages with a higher priority are delivered first. false: messages keep their order, as by default in ActiveMQ. A change applies once all consumers of the queue have left.',
     ),
     { false: 'no, in the order of arrival', true: 'yes, higher priorities first' },
+  ),
+  prefetchMax: setting(
+    'Highest prefetch (0: no limit)',
+    'deliverySettings',
+    count(0, 'Maximum number of messages that a consumer gets ahead, whatever it asks for. 0: no limit.', {
+      min: 0,
+      max: 100_000,
+    }),
   ),
   directDelivery: setting(
     'Deliver non-persistent messages directly',

@@ -194,7 +194,11 @@ function queueIssues(source: ProfileSource): ProfileIssue[] {
   const automatic = parsed(source, ['autoQueues']);
   return withWarnings(
     source,
-    [...checkQueues(values.queues), ...checkPatterns(values.queueSettings), ...checkVirtualTopics(values.virtualTopics)],
+    [
+      ...checkQueues(values.queues),
+      ...checkPatterns(values.queueSettings),
+      ...checkVirtualTopics(values.virtualTopics),
+    ],
     [
       ...queueWarnings(
         withVirtualTopics(values),

@@ -352,6 +352,7 @@ export class Broker {
     | 'isTooLarge'
     | 'onEnded'
     | 'bursts'
+    | 'deadLetterQueues'
     | 'owners'
     | 'isTemporaryAddress'
   > {
@@ -361,6 +362,13 @@ export class Broker {
   /** True if a declared queue gets the messages of this address, so that both servers must have them. */
   isRoutedToQueue(address: string): boolean {
     return this.#applier.queues.isRoutedToQueue(address);
+  }
+
+  /** Returns the expiry of a new message that goes to a queue: its own, or that of the setting `timeToLive`. */
+  expiryOf({ address, expiresAt, isRetained, header }: MessageContent, now: number): number | null {
+    if (expiresAt !== null || isRetained) return expiresAt;
+    const timeToLive = this.#state.router.timeToLiveAt(address);
+    return timeToLive === 0 ? null : Math.max(now, header?.deliverAt ?? 0) + timeToLive;
   }
 
   /** True if a client, a group or a queue would get a message of this address. */

@@ -306,7 +306,8 @@ export class DeclaredQueues {
       this.declare({ name, settings: DEAD_LETTER_SETTINGS }, opId, origin);
     if (this.get(name) === null)
       this.declare({ name, settings: NAMED_DEAD_LETTER_SETTINGS }, opId, 'automatic');
-    const [marked, limits] = named === null ? [asDeadLetter, 'keep' as const] : [asNamedDeadLetter, 'overfill' as const];
+    const [marked, limits] =
+      named === null ? [asDeadLetter, 'keep' as const] : [asNamedDeadLetter, 'overfill' as const];
     for (const [n, { message, annotations }] of deadLetters.entries()) {
       const id = { seq: opId.seq, index: opId.index + n };
       this.#add(name, new Message(id, marked(message.content, letter)), annotations, limits);

@@ -167,6 +167,22 @@ export class Router {
     );
   }
 
+  /**
+   * Returns the default time to live (ms) for a message of this address; 0 if it has none. All recipients share one copy, so it is
+   * the longest of those that would store it.
+   */
+  timeToLiveAt(address: string): number {
+    const { sessions, groups } = this.#recipientsOf(address, null);
+    let longest = 0;
+    for (const group of groups) {
+      if (group.durable === null) continue;
+      const { timeToLive } = group.policy;
+      if (timeToLive === 0 || group.durable.source.hasDeadLetters) return 0;
+      longest = Math.max(longest, timeToLive);
+    }
+    return longest > 0 && sessions.some(({ session }) => session.isDurable) ? 0 : longest;
+  }
+
   /** See `DeclaredQueues.isTooLarge`. */
   isTooLargeForQueue(address: string, bytes: number): boolean {
     const { groups } = this.#recipientsOf(address, null);

@@ -151,8 +151,8 @@ type DeliveryTerms = Readonly<{
   /** Null: where the message itself says that it was sent first. */
   original: WrittenAddress | null;
   redeliveries: number;
-  /** It is a redelivery although no program may have had it, as after a takeover. */
-  mayBeUnseen?: boolean;
+  /** The client must not reject it for its count: no program may have had it, as after a takeover, or the queue retries it. */
+  mustReachProgram?: boolean;
   isFirstOfGroup?: boolean;
   /** For a dead letter: why a client has given up on it, in that client's words. */
   cause?: AmqpValue;
@@ -160,7 +160,7 @@ type DeliveryTerms = Readonly<{
 
 /** Never throws. */
 export function toOpenWire(message: DeliveredJms, terms: DeliveryTerms): MessageDraft {
-  const { id, destination, redeliveries, mayBeUnseen = false, isFirstOfGroup = false } = terms;
+  const { id, destination, redeliveries, mustReachProgram = false, isFirstOfGroup = false } = terms;
   const reason = message.properties.get('dead-letter-reason');
   let { properties } = message;
   if (reason !== undefined)
@@ -175,7 +175,7 @@ export function toOpenWire(message: DeliveredJms, terms: DeliveryTerms): Message
   if (contentType !== null && isChosen && !properties.has('content-type'))
     properties = new Map(properties).set('content-type', contentType);
   // Without this property, a client that allows no redeliveries rejects the message before its program sees it.
-  if (mayBeUnseen && !properties.has('redeliveryDelay'))
+  if (mustReachProgram && !properties.has('redeliveryDelay'))
     properties = new Map(properties).set('redeliveryDelay', amqp.long(0n));
   const brokerTime = message.isFromJms ? message.timestamp : 0;
   return {

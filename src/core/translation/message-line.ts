@@ -81,7 +81,9 @@ export function* exportLine(
   const line = JSON.stringify({
     number,
     deadLetter:
-      letter === null ? undefined : { at: timeJson(letter.at > 0 ? letter.at : 0), why: letter.why, queue: origin ?? undefined },
+      letter === null
+        ? undefined
+        : { at: timeJson(letter.at > 0 ? letter.at : 0), why: letter.why, queue: origin ?? undefined },
     protocol: header?.format ?? 'mqtt',
     address,
     arrivedAt: time(content.arrivedAt),

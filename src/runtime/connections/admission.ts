@@ -13,9 +13,10 @@ export const isPermanent = ({ reason }: Refused): boolean =>
 
 export interface Admission {
   /**
-   * Checks the limits, caps the expiry and sets `arrivedAt`. `publisher`: the client that a retained message counts for.
+   * Checks the limits, and sets the expiry and `arrivedAt`. `publisher`: the client that a retained message counts for.
    * `now`: pair time. `isAnswered`: the sender learns of a refusal, as by default with QoS 1 and 2. Otherwise a queue
-   * that is too small drops and counts the message, and the other subscribers get it.
+   * that is too small drops and counts the message, and the other subscribers get it. `isMoved`: it is not new, so it gets no
+   * default time to live.
    *
    * The caller checks the address of an AMQP message, because its queue may still wait for a commit.
    */
@@ -24,6 +25,7 @@ export interface Admission {
     publisher: string,
     now: number,
     isAnswered?: boolean,
+    isMoved?: boolean,
   ): MessageContent | Refused;
   /** Returns the reason for the outcome `refused`. Only the commit shows whether a queue is full. */
   whyRefused(content: MessageContent): Refused;

@@ -4,12 +4,7 @@
  * messages are checked for expiry when they are due for delivery (see `Message.hasExpired`).
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import {
-  isOverdue,
-  queuedBytes,
-  queuedTimes,
-  type MessageQueue,
-} from '../../core/broker/index.ts';
+import { isOverdue, queuedBytes, queuedTimes, type MessageQueue } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 
 /** The interval between two sweeps, and the same while a queue has more to check, or more to drop. */
@@ -124,7 +119,8 @@ export const createExpirySweep = (context: ConnectionContext): MessageExpirySwee
     const { queues } = context.broker;
     for (const { name, settings, queue } of queues.all()) {
       // A queue that was purged or deleted during the sweep is empty.
-      const isSwept = queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
+      const isSwept =
+        queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
       const expire = (numbers: readonly number[]): void => {
         context.broker.groupDispatch.expire(name, numbers);
         context.deliverReady();

@@ -27,7 +27,8 @@ export function createNameReview(
     }
     for (const { name, origin, terms } of broker.queues.all()) {
       // Operators were warned when they named their own queues.
-      const foreign = origin === 'automatic' && !broker.queues.deadLetterQueues.has(name) ? foreignQueueName(name) : null;
+      const foreign =
+        origin === 'automatic' && !broker.queues.deadLetterQueues.has(name) ? foreignQueueName(name) : null;
       if (foreign !== null) warn('LS_QUEUE_LITERAL', name, foreign.why);
       const selector = selectorFrom(terms?.selector ?? null, 'revised');
       if (selector?.mistake) warn('LS_QUEUE_LITERAL', name, `in its selector ${selector.mistake.why}`);

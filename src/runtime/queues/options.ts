@@ -202,14 +202,19 @@ const DEAD_LETTER_QUEUE = new RegExp(
   'u',
 );
 
-function checkSettings(path: readonly string[], { deadLetterQueue: found }: QueuePatterns[string]): QueueIssue[] {
+function checkSettings(
+  path: readonly string[],
+  { deadLetterQueue: found }: QueuePatterns[string],
+): QueueIssue[] {
   if (found === undefined || (DEAD_LETTER_QUEUE.test(found) && found === found.trim())) return [];
   const wanted = `the plain name of one queue, such as ActiveMQ.DLQ, or a name with one * for the queue's own, such as ActiveMQ.DLQ.Queue.*`;
   return [{ path: [...path, 'deadLetterQueue'], found, wanted }];
 }
 
 export const checkPatterns = (patterns: QueuePatterns): readonly QueueIssue[] =>
-  Object.entries(patterns).flatMap(([pattern, settings]) => checkSettings(['queueSettings', pattern], settings));
+  Object.entries(patterns).flatMap(([pattern, settings]) =>
+    checkSettings(['queueSettings', pattern], settings),
+  );
 
 export function checkQueues(queues: QueueOptions): readonly QueueIssue[] {
   return Object.entries(queues).flatMap(([name, { from, ...settings }]) => {

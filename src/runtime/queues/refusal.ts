@@ -86,6 +86,7 @@ export class MessageAdmission implements Admission {
     publisher: string,
     now: number,
     isAnswered = content.qos > 0,
+    isMoved = false,
   ): MessageContent | Refused {
     const { broker, options, queueRefusal, isDiskFull } = this.#deps;
     const { address, payload, qos, isRetained, properties, header } = content;
@@ -99,11 +100,11 @@ export class MessageAdmission implements Admission {
       const why = isRetained ? this.#whyNotRetained(content, publisher) : null;
       if (why !== null) return { reason: 'retained', why };
     }
-    const lifetimeMs = options.messageExpiryMax * 1000;
-    const expiresAt =
-      lifetimeMs > 0 ? Math.min(content.expiresAt ?? Infinity, now + lifetimeMs) : content.expiresAt;
     // Older releases can't read the time, and no pair with one of them has queues.
     const arrivedAt = content.arrivedAt ?? (broker.isRoutedToQueue(address) ? now : undefined);
+    const wanted = isMoved || arrivedAt === undefined ? content.expiresAt : broker.expiryOf(content, now);
+    const lifetimeMs = options.messageExpiryMax * 1000;
+    const expiresAt = lifetimeMs > 0 ? Math.min(wanted ?? Infinity, now + lifetimeMs) : wanted;
     if (expiresAt === content.expiresAt && arrivedAt === content.arrivedAt) return content;
     return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
   }

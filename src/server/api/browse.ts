@@ -158,7 +158,8 @@ export const payloadEndpoint = endpoint({
     const found = find(server, where);
     if ('kind' in found) return found;
     const queued = found.queue?.get(number) ?? null;
-    const isOfOther = queued !== null && found.origin !== undefined && trustedOriginOf(queued.message) !== found.origin;
+    const isOfOther =
+      queued !== null && found.origin !== undefined && trustedOriginOf(queued.message) !== found.origin;
     if (queued === null || !isVisible(queued) || isOfOther)
       return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
     const { payload } = toMqtt(queued.message);
@@ -194,7 +195,11 @@ type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean; ori
 
 function locate({ queues }: ServerContext['broker'], typed: string): Found {
   const { name, origin } = queues.deadLetterQueues.locate(typed);
-  return { queue: queues.get(name)?.queue ?? null, hasDeadLetters: queues.deadLetterQueues.has(name), origin };
+  return {
+    queue: queues.get(name)?.queue ?? null,
+    hasDeadLetters: queues.deadLetterQueues.has(name),
+    origin,
+  };
 }
 
 /** The sessions from which this server reads the queues of forwards belong to no client, so they are not found. */
@@ -225,7 +230,10 @@ function find({ broker, connections, profile }: ServerContext, { source, name }:
   if (source === 'forward')
     return { queue: backlogOf(broker, profile.forwards, name)?.queue ?? null, hasDeadLetters: false };
   if (source === 'queue') return locate(broker, name);
-  return locate(broker, deadLetterQueueOf(isForward ? deadLetterOwnerOf(broker, profile.forwards, name) : name));
+  return locate(
+    broker,
+    deadLetterQueueOf(isForward ? deadLetterOwnerOf(broker, profile.forwards, name) : name),
+  );
 }
 
 export function browsedViewOf(
@@ -240,5 +248,9 @@ export function browsedViewOf(
   // Dead letters don't expire.
   const view = messageViewOf({ ...content, expiresAt: null }, LISTED_BYTES_MAX, toWall);
   const queue = trustedOriginOf(message);
-  return { number, ...view, deadLetter: { at: toWall(letter.at), why: letter.why, ...(queue !== null && { queue }) } };
+  return {
+    number,
+    ...view,
+    deadLetter: { at: toWall(letter.at), why: letter.why, ...(queue !== null && { queue }) },
+  };
 }

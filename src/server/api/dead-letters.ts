@@ -34,7 +34,8 @@ export function* listDeadLetters(
 ): SlicedWork<z.infer<typeof deadLetterSchema>[]> {
   const found: z.infer<typeof deadLetterSchema>[] = [];
   // The queue is looked up after each pause, because a standby may have replaced its store.
-  const from = (number: number) => broker.queues.get(broker.queues.deadLetterQueues.ownOf(name))?.queue.from(number) ?? null;
+  const from = (number: number) =>
+    broker.queues.get(broker.queues.deadLetterQueues.ownOf(name))?.queue.from(number) ?? null;
   for (let queued = from(0); queued !== null; queued = from(queued.number + 1)) {
     const { message } = queued;
     const { content, letter } = fromDeadLetter(message.content);

@@ -80,7 +80,13 @@ export const queueCommandEndpoint = endpoint({
             if (body.type !== 'return' && body.type !== 'discard')
               return { next: () => inOrder(() => removeAll(server, body, tally)) };
             if (sharedQueue(server, body.name) === null) return unknown(body.name);
-            return changeDeadLetters(server, body.type, { queue: body.name, numbers: body.numbers }, tally, context.principal);
+            return changeDeadLetters(
+              server,
+              body.type,
+              { queue: body.name, numbers: body.numbers },
+              tally,
+              context.principal,
+            );
           },
         })
       : inOrder(() => configure(server, body));

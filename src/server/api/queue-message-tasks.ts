@@ -108,7 +108,15 @@ export function changeTask(
     progress: () => {
       const { messages, next, held, heldNumbers, obstacle, heldReport } = change;
       const stopped = obstacle && stopOf(obstacle, change.target, `message ${next}`);
-      return { ...progressOf(change.search), messages, next, held, heldNumbers, ...heldReport, ...(stopped && { stopped }) };
+      return {
+        ...progressOf(change.search),
+        messages,
+        next,
+        held,
+        heldNumbers,
+        ...heldReport,
+        ...(stopped && { stopped }),
+      };
     },
   };
 }

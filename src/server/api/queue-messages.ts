@@ -110,7 +110,12 @@ async function proceed(
     : failedResult(stopped.code, stopped.why);
 }
 
-function taskOf(server: ServerContext, body: Start, operator: Principal, tally?: MessageTally): MessageTask | ApiRefusal {
+function taskOf(
+  server: ServerContext,
+  body: Start,
+  operator: Principal,
+  tally?: MessageTally,
+): MessageTask | ApiRefusal {
   for (const name of 'to' in body ? [body.name, body.to] : [body.name])
     if ((sharedQueue(server, name) ?? sharedQueue(server, sourceQueueOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(sourceQueueOf(name)));
@@ -129,7 +134,8 @@ function taskOf(server: ServerContext, body: Start, operator: Principal, tally?:
     default: {
       if (body.all !== true && (body.numbers ?? body.count) === undefined && !hasConditions(body))
         return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('none'));
-      const action = body.type === 'move' ? moveAction(server, { from: body.name, to: body.to }, operator) : body;
+      const action =
+        body.type === 'move' ? moveAction(server, { from: body.name, to: body.to }, operator) : body;
       return action === null
         ? refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'))
         : changeTask(server, action, choice, tally);

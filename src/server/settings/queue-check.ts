@@ -11,12 +11,7 @@ import { formatWarning } from '../../core/verdict/index.ts';
 import { readsQueues } from '../../features/forwards/core/index.ts';
 import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import { hasImpliedPatterns, type Profile } from '../../profile/index.ts';
-import {
-  featureOfQueues,
-  profileQueues,
-  queuesFrom,
-  dropWarning,
-} from '../../runtime/queues/index.ts';
+import { featureOfQueues, profileQueues, queuesFrom, dropWarning } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { queueApiErrors } from '../errors.ts';
 import { SaveError } from './save-error.ts';
@@ -37,7 +32,8 @@ export function checkQueueChanges(
 ): string[] {
   const feature = featureOf(next);
   const had = featureOf(before);
-  const raises = feature !== null && !formats.has(feature) && (had === null || !includesFeature(had, feature));
+  const raises =
+    feature !== null && !formats.has(feature) && (had === null || !includesFeature(had, feature));
   const whyNot = raises ? formats.whyNotRaise(feature) : null;
   if (raises && whyNot !== null)
     throw new SaveError('LS_QUEUE_RELEASES', queueApiErrors.LS_QUEUE_RELEASES(feature, whyNot));

@@ -28,6 +28,8 @@ const seconds = fc.constantFrom(0, 1, 60, NEVER_EXPIRES);
 /** Few values, so that the time in `endSession` can match the time at which the client disconnected. */
 const at = fc.nat(3);
 const content = {
+  /** Only the operation `send` has it. */
+  hasTrustedOrigin: fc.constant(undefined),
   address,
   payload,
   qos,
@@ -106,6 +108,7 @@ const TERMS: Fields<QueueTerms> = {
   isPaused: flag,
   ownSettings: optional(fc.constant('{"failuresMax":2}')),
   isSelectorRevised: flag,
+  deadLetterQueue: optional(fc.constantFrom('f', 'dead.*')),
 };
 const definition = {
   name,
@@ -203,7 +206,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
       delayMs: fc.constantFrom(undefined, 1_000),
     },
   ],
-  send: [3, { name, ...content }],
+  send: [3, { name, ...content, hasTrustedOrigin: optional(fc.constant(true as const)) }],
   fail: [3, { name, numbers, why, isFinal: fc.boolean(), at }],
   submit: [4, { sender, at, ...submission }],
   transact: [

@@ -125,7 +125,7 @@ function passedOn(fields: Partial<OpenWireMessage>, change: Partial<JmsMessage> 
   decoder.next();
   const stored = throughStore({ ...fromOpenWire(decoder.next(), 1e6, false), ...change }, false);
   const id = deliveryIdOf(stored, () => 'ID:lockstep:1:0', 1);
-  const terms = { id, destination, original: null, redeliveries: 1, mayBeUnseen: true };
+  const terms = { id, destination, original: null, redeliveries: 1, mustReachProgram: true };
   decoder.push(encodeCommand(toOpenWire(stored, terms)));
   return { stored, ...decoder.next() };
 }

@@ -12,6 +12,7 @@ import {
   type Fault,
   type GroupMember,
   type LostConsumer,
+  type RejectionKind,
   type UnackedDelivery,
 } from '../queues/unacked-deliveries.ts';
 import type { ConsumedMessage, ConsumerEnd, ConsumerOptions, QueueConsumer } from './queue-consumer.ts';
@@ -58,6 +59,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       client: options.client,
       isSingleActive: options.isSingleActive === true && options.mode !== 'browse',
       isBrowser: options.mode === 'browse',
+      obeysPrefetchMax: options.obeysPrefetchMax === true,
       takesDirect: options.mode === 'acknowledge' ? options.takesDirect : undefined,
       hasCapacity: () =>
         this.#untaken < options.credit() &&
@@ -169,8 +171,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     this.#membership.group.dispatcher.counters.redelivered += 1;
   }
 
-  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
-    if (unacked.isHeld) unacked.owner.refuse(unacked, why, annotations);
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void {
+    if (unacked.isHeld) unacked.owner.refuse(unacked, why, annotations, kind);
   }
 
   expire(unacked: UnackedDelivery): void {

@@ -9,7 +9,7 @@
 import type { Message } from '../operations/message.ts';
 import type { MayPropose, Op } from '../operations/op.ts';
 import type { ConsumerClient } from '../queues/consumer-capacity.ts';
-import type { Fault, LostConsumer, UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import type { Fault, LostConsumer, RejectionKind, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 export type ConsumerOptions = Readonly<{
   /** Shown to operators as a reader of the queue. */
@@ -29,6 +29,7 @@ export type ConsumerOptions = Readonly<{
   ownAttempts?: number;
   /** See `Consumer`. */
   isSingleActive?: boolean;
+  obeysPrefetchMax?: boolean;
   takesDirect?: () => boolean;
   /** Number of further messages that could be sent now; 0 while the socket or the session window takes none. */
   credit: () => number;
@@ -102,7 +103,7 @@ export interface QueueConsumer {
   /** Counts, only for operators, that the client is trying the message again by itself. */
   retried(unacked: UnackedDelivery): void;
   /** Makes the message a dead letter; `annotations` as for `fail`. A dead letter stays with the consumer until it closes. */
-  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
+  reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void;
   /** Drops a message that has expired at the client, and counts it. A dead letter stays, as with `reject`. */
   expire(unacked: UnackedDelivery): void;
   /** Can be repeated. When a connection ends, close its consumers before you roll back its transactions. */

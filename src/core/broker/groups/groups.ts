@@ -311,7 +311,7 @@ export class Groups implements GroupDispatch {
   }
 
   refuse(unacked: UnackedDelivery, why: string): void {
-    unacked.owner.refuse(unacked, why);
+    unacked.owner.refuse(unacked, why, undefined, 'retriable');
   }
 
   /**

@@ -25,6 +25,8 @@ export interface Consumer {
   readonly isBrowser?: boolean;
   /** ActiveMQ's exclusive consumer. While a queue has such consumers, only the oldest of them gets messages. */
   readonly isSingleActive?: boolean;
+  /** True if the dispatcher applies the setting `prefetchMax` to it: see prefetch-counts.ts. */
+  readonly obeysPrefetchMax?: boolean;
   /** For operators. Absent for an MQTT session, whose connection is found by its client ID. */
   readonly client?: ConsumerClient | undefined;
   /** For operators: how an MQTT client reads the queue of its own session. Times are pair time (ms). */

@@ -27,6 +27,7 @@ import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
 import { LocalMigration } from './local-migration.ts';
 import { OversizedMessages } from './oversized-messages.ts';
+import { PrefetchCounts } from './prefetch-counts.ts';
 import { type AcknowledgementTimes, ConsumerCounters, QueueCounters } from './queue-counters.ts';
 import type { Selection } from './selection.ts';
 import { type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
@@ -36,6 +37,7 @@ import {
   type Fault,
   type LostConsumer,
   UnackedDelivery,
+  type RejectionKind,
   type RequeuedDelivery,
   type GroupMember,
 } from './unacked-deliveries.ts';
@@ -104,6 +106,8 @@ export class Dispatcher implements DeliveryOwner {
   #lastAttempts: LastAttempts | null = null;
   /** Null until a message was delivered directly. */
   #direct: DirectDeliveries | null = null;
+  /** Null until a message was given out under the setting `prefetchMax`. */
+  #prefetched: PrefetchCounts | null = null;
   #transfers = new Map<GroupMember, number[]>();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
@@ -239,8 +243,8 @@ export class Dispatcher implements DeliveryOwner {
     else this.#context.hasOps(this);
   }
 
-  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
-    this.#settlements.refuse(unacked, why, annotations);
+  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void {
+    this.#settlements.refuse(unacked, why, annotations, kind);
     this.#onReturning(unacked.unstored !== null);
   }
 
@@ -330,6 +334,7 @@ export class Dispatcher implements DeliveryOwner {
     const consumer = this.#members.all.get(member);
     if (consumer === undefined || this.isPassedOver(member) || this.#lastAttempts?.holdsUp(member) === true)
       return true;
+    if (this.#isAtPrefetchMax(member)) return true;
     const { candidates, search } = this.#selections.of(consumer);
     return (
       search === 'exhausted' &&
@@ -341,7 +346,13 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Returns true if the member could take a message now. */
   hasCapacity(member: GroupMember): boolean {
-    return member.consumer?.hasCapacity(this.#group.subscriptionOf(member).qos) === true;
+    const { qos } = this.#group.subscriptionOf(member);
+    return member.consumer?.hasCapacity(qos) === true && !this.#isAtPrefetchMax(member);
+  }
+
+  #isAtPrefetchMax(member: GroupMember): boolean {
+    const count = this.#prefetched?.of(member) ?? 0;
+    return count > 0 && count >= (this.#group.policy.prefetchMax || Infinity);
   }
 
   /** See `ConnectedMembers`. */
@@ -628,6 +639,10 @@ export class Dispatcher implements DeliveryOwner {
         member.groupDeliveries?.addBlocked(this, qos);
         continue;
       }
+      if (this.#isAtPrefetchMax(member)) {
+        candidates.delete(member);
+        continue;
+      }
       const delivery = this.#deliveryFor(member, queued);
       if (!consumer.fits(delivery)) continue;
       if (isSuspect) this.#lastAttempts ??= new LastAttempts();
@@ -650,6 +665,12 @@ export class Dispatcher implements DeliveryOwner {
     unacked.counters = this.counters.consumers.get(member);
     unacked.counters?.onAssigned(true, isRedelivery, this.#dispatchedAt);
     member.groupDeliveries?.assign(unacked);
+    if (
+      member.consumer?.obeysPrefetchMax === true &&
+      this.#group.declared !== null &&
+      this.#group.policy.prefetchMax > 0
+    )
+      (this.#prefetched ??= new PrefetchCounts((one) => this.offer(one))).add(unacked);
     this.#context.ready(member);
   }
 

@@ -11,7 +11,13 @@ import type { DropCounter } from './drops.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
 import type { QueuePolicy } from './queue-policy.ts';
 import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
-import type { Fault, LostConsumer, RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
+import type {
+  Fault,
+  LostConsumer,
+  RejectionKind,
+  RequeuedDelivery,
+  UnackedDelivery,
+} from './unacked-deliveries.ts';
 
 type Source = DispatchQueue<UnackedDelivery>;
 
@@ -99,7 +105,12 @@ export class Settlements {
   }
 
   /** See `DeliveryOwner.refuse`. */
-  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void {
+  refuse(
+    unacked: UnackedDelivery,
+    why: string,
+    annotations?: Uint8Array,
+    kind: RejectionKind = 'final',
+  ): void {
     if (!this.#isDeclared(unacked)) {
       if (unacked.isHeld) this.#context.clientDrops.count('failed', 1);
       return this.settle(unacked);
@@ -107,7 +118,10 @@ export class Settlements {
     if (this.isDeadLetterQueue) return this.#annotate(unacked, annotations);
     this.#takeBack(unacked, () => {
       this.#annotate(unacked, annotations);
-      this.#failures.add(unacked.number, { why, isCounted: true, isFinal: true });
+      const { source, number } = unacked;
+      if (kind === 'final' || source.failuresOf(number) >= this.#group.policy.rejectedRetries)
+        this.#failures.add(number, { why, isCounted: true, isFinal: true });
+      else if (!this.#reportFailure(unacked, why)) return unacked.requeue(true);
       unacked.advance('leaving');
     });
   }

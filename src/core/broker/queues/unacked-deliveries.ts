@@ -57,6 +57,9 @@ export type Fault = 'own' | 'shared' | 'none' | 'refused';
  */
 export type LostConsumer = 'only' | 'first' | 'later';
 
+/** `retriable`: the client has given up on the message, so the setting `rejectedRetries` applies. */
+export type RejectionKind = 'final' | 'retriable';
+
 /** Owns unacked deliveries: the dispatcher of a group or of a declared queue. */
 export interface DeliveryOwner {
   /** Number of its messages that no member has. */
@@ -75,7 +78,7 @@ export interface DeliveryOwner {
    * Settles a message that the member has refused. A declared queue keeps it as a dead letter. If it is one already,
    * it stays with the member until the connection ends.
    */
-  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array): void;
+  refuse(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void;
   /** Settles a message that has expired at the member. A dead letter stays, as with `refuse`. */
   expire(unacked: UnackedDelivery): void;
   /**
@@ -125,6 +128,8 @@ export class UnackedDelivery {
   /** Rises with each message that any member is given. */
   order = 0;
   counters: ConsumerCounters | undefined = undefined;
+  /** Called once, when the member no longer holds the message. */
+  onReleased: (() => void) | null = null;
   #stage: DeliveryStage;
   /** A message that was delivered directly and is not stored, with what must happen once it is. */
   #unstored: { readonly message: Message; outcome: (() => void) | null } | null;
@@ -179,6 +184,10 @@ export class UnackedDelivery {
   advance(to: DeliveryStage): void {
     this.#stage = changeStage(this.#stage, to);
     if (this.hasEnded) this.member.groupDeliveries?.acknowledge(this);
+    const { onReleased } = this;
+    if (onReleased === null || this.isHeld) return;
+    this.onReleased = null;
+    onReleased();
   }
 
   /** Takes the delivery out of its transaction, so that it can have an outcome of its own. */

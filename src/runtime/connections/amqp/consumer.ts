@@ -256,7 +256,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     if (this.#hasExpired(acquired, outcome)) return consumer.expire(unacked);
     const [rejection, failure] = [rejectionOf(outcome), failureOf(outcome)];
     const annotations = this.#annotate(acquired, outcome);
-    if (rejection !== null) return consumer.reject(unacked, rejection, annotations);
+    if (rejection !== null) return consumer.reject(unacked, rejection, annotations, 'retriable');
     const { isHeldUp } = this.session;
     // A JMS session that closes reports all unacknowledged messages as failed.
     const fault = this.#host.exceptions.settlesSeenMessages && outcome !== REQUEUED ? 'shared' : 'own';

@@ -28,7 +28,10 @@ export const NOT_PROCESSED = 'its consumers could not process it';
 export const rejectionText = (cause?: string): string =>
   cause === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(cause))}`;
 
-export type ConsumerTerms = Pick<ConsumerOptions, 'mode' | 'isSingleActive' | 'ownAttempts'> &
+export type ConsumerTerms = Pick<
+  ConsumerOptions,
+  'mode' | 'isSingleActive' | 'ownAttempts' | 'obeysPrefetchMax'
+> &
   Pick<LinkView, 'name' | 'address'> &
   Readonly<{ commandBytes?: number }>;
 
@@ -59,6 +62,7 @@ export abstract class JmsConsumer implements Link {
     this.#commandBytes = commandBytes ?? null;
     this.#shown = { name, address, selector: null };
     this.options = {
+      obeysPrefetchMax: true,
       ...terms,
       clientId: owner.container,
       client: {

@@ -104,7 +104,7 @@ export class SendRules {
     const isStored =
       isAwaited || isTransacted || mustBeStored || incoming.header.isDurable || isQueue(destination);
     const sent = contentAt(incoming, address, isStored ? 1 : 0, isQueue(destination) ? sentAt : undefined);
-    const content = context.admission.admit(sent, '', sentAt);
+    const content = context.admission.admit(sent, '', sentAt, isStored, terms.isMoved);
     if ('reason' in content) return admissionRefusal(content, address);
     const duplicateId = duplicateIdOf(incoming, terms, isStored, context.random);
     if (duplicateId?.kind === 'explicit') {

@@ -88,6 +88,7 @@ export class Deliverer {
     for (const packetId of this.#window.releasing()) this.#write(encoder.pubrel(packetId, true));
     context.broker.groupDispatch.consume(this.session, {
       hasCapacity: (granted) => this.#hasCapacity(granted),
+      obeysPrefetchMax: true,
       progress: () => ({
         inFlight: this.#window.inFlight,
         acknowledged: this.#acknowledged,

@@ -416,7 +416,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     if (!this.#context.broker.isRoutedToQueue(op.address)) return op;
     const arrivedAt = this.#context.pairClock.now();
     this.#connection.sentAddresses.count(op.address, arrivedAt);
-    return { arrivedAt, ...op };
+    return { arrivedAt, ...op, expiresAt: this.#context.broker.expiryOf(op, arrivedAt) };
   }
 
   #hasLooped({ properties }: Pick<MessageContent, 'properties'>): boolean {

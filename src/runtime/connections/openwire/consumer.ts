@@ -4,6 +4,7 @@
  */
 import { QUEUES, turnsOf, type Cancel } from '../../../base/index.ts';
 import {
+  isDeadLetter,
   NO_OP_ID,
   type ConsumedMessage,
   type ConsumerEnd,
@@ -43,6 +44,8 @@ const NOT_KNOWN = -2;
 const OWN_ATTEMPTS = 7;
 /** After one of these, the client counts its deliveries afresh. */
 const ENDS_UNREPORTED: readonly number[] = [ACK.delivered, ACK.standard, ACK.individual];
+/** The session of the consumers that an application server opens on a connection. */
+const CONNECTION_SESSION = -1;
 const GROUPS_MAX = 10_000;
 /** The `brokerSequenceId` has so many values for each entry of the journal. No entry has half as many messages. */
 const PER_ENTRY = 2 ** 20;
@@ -62,6 +65,8 @@ export class Consumer extends JmsConsumer {
   readonly #groups = new Set<string>();
   readonly #repeats: Repeats;
   readonly #window: PrefetchWindow;
+  /** The queue's `prefetchMax` when the consumer was opened; Infinity if none applies. */
+  readonly #prefetchMax: number;
   #prefetch: number;
   #sent = 0;
   /** After it has given up on messages that it had reported as delivered, the client does not report as many further ones. */
@@ -85,6 +90,8 @@ export class Consumer extends JmsConsumer {
       mode: isBrowser ? 'browse' : 'acknowledge',
       isSingleActive: isExclusive,
       ownAttempts: OWN_ATTEMPTS,
+      // The client reports what its program has taken, so its own window is limited instead.
+      obeysPrefetchMax: false,
       commandBytes: host.flow.commandBytes,
     });
     this.#deliveries = new Deliveries(host.replay.mayGoOn, (count) =>
@@ -95,6 +102,11 @@ export class Consumer extends JmsConsumer {
     this.#info = info;
     this.#events = events;
     this.#prefetch = info.prefetch;
+    // Clients that acknowledge lazily would wait for ever for the rest of their own prefetch.
+    const isLazy = isBrowser || info.optimizesAcks || host.isBridge || destination.kind === 'topic';
+    const limited = isLazy ? null : node.handle;
+    this.#prefetchMax =
+      (limited && host.client.context.broker.groups.queue(limited.name)?.policy.prefetchMax) || Infinity;
     // After a failover, the client may need all messages of its open transaction before it commits.
     const name = isBrowser || host.replay.mayGoOn ? undefined : node.handle?.name;
     const queue = name === undefined ? null : host.client.context.broker.queues.get(name);
@@ -113,7 +125,7 @@ export class Consumer extends JmsConsumer {
 
   /** `timeoutMs`: 0 waits for ever, and a negative one not at all. */
   pull(timeoutMs: number): void {
-    if (this.#prefetch > 0) return;
+    if (this.#prefetch > 0) return this.#onBufferEmpty();
     if (this.member === null) return this.drained();
     const { context } = this.client;
     this.#endPull();
@@ -193,13 +205,34 @@ export class Consumer extends JmsConsumer {
       deliverReady();
     });
     this.client.schedule(this);
+    this.#announcePrefetchMax();
     this.#events.accept(this);
   }
 
+  /**
+   * The client reports unacknowledged messages only when its program has taken half of the prefetch that it has asked for, whatever it is
+   * told. But if it is told 0, each `receive` that finds no message sends a pull. A connection consumer has no `receive`.
+   *
+   * A replayed consumer has been told before. A second time would acknowledge the message that its listener is processing.
+   */
+  #announcePrefetchMax(): void {
+    if (this.#prefetch <= this.#prefetchMax || this.#host.replay.branches === 'replaying') return;
+    const { consumerId, destination } = this.#info;
+    const prefetch = consumerId.session === CONNECTION_SESSION ? this.#prefetchMax : 0;
+    this.#host.write({ kind: 'ConsumerControl', consumerId, destination, prefetch });
+  }
+
+  /** The program has taken the oldest prefetched message, or takes it as soon as it arrives. */
+  #onBufferEmpty(): void {
+    const [oldest] = this.#deliveries.prefetched;
+    if (oldest === undefined || this.#prefetch <= this.#prefetchMax) return;
+    this.#deliveries.prefetched.delete(oldest);
+    this.client.schedule(this);
+  }
+
   protected get credit(): number {
-    return this.#pull === null
-      ? Math.max(this.#window.limit(this.#prefetch) + this.#unreported - this.#deliveries.prefetched.size, 0)
-      : 1;
+    const window = Math.min(this.#window.limit(this.#prefetch) + this.#unreported, this.#prefetchMax);
+    return this.#pull === null ? Math.max(window - this.#deliveries.prefetched.size, 0) : 1;
   }
 
   protected override get canSend(): boolean {
@@ -263,15 +296,18 @@ export class Consumer extends JmsConsumer {
     this.#sent += 1;
     this.#deliveries.add({ id, unacked, priority: message.priority, isRedelivery: deliveryCount > 0 });
     this.#endPull();
+    const cause = causeIn(annotations);
     const converted = toOpenWire(jms, {
       id,
       content: (conversion.content ??= deliveredContent(jms)),
       destination,
       original,
       redeliveries: deliveryCount,
-      mayBeUnseen: deliveryCount > 0 && !wasSeen,
+      // A message with a cause is one that its client has given up on.
+      mustReachProgram:
+        deliveryCount > 0 && (!wasSeen || (cause !== undefined && cause !== null && !isDeadLetter(message))),
       isFirstOfGroup: this.#beginsGroup(jms),
-      cause: causeIn(annotations),
+      cause,
     });
     host.write(
       {
@@ -357,6 +393,7 @@ export class Consumer extends JmsConsumer {
         unacked,
         reasonFor(ack.cause),
         annotationsFor(ack.cause, this.client.context.destinations()),
+        'retriable',
       );
   }
 

@@ -123,7 +123,8 @@ export class Subscription extends JmsConsumer {
       }
       this.#forget(delivery);
       if (outcome === 'fail') this.fail(delivery.unacked, NOT_PROCESSED, named.length > 1 ? 'shared' : 'own');
-      else if (this.member !== null) apply(outcome, delivery, this.member);
+      else if (outcome === 'acknowledge') this.member?.acknowledge(delivery.unacked);
+      else this.member?.reject(delivery.unacked, rejectionText(), undefined, 'retriable');
     }
     this.client.schedule(this);
   }
@@ -232,7 +233,7 @@ export class Subscription extends JmsConsumer {
   }
 }
 
-function apply(outcome: Outcome, { unacked }: Delivery, target: Pick<Transaction, Outcome>): void {
+function apply(outcome: Outcome, { unacked }: Delivery, target: Transaction): void {
   if (outcome === 'acknowledge') target.acknowledge(unacked);
   else target[outcome](unacked, outcome === 'fail' ? NOT_PROCESSED : rejectionText());
 }

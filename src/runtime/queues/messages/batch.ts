@@ -63,10 +63,15 @@ export function batchLimit(clock: Clock): (steps: number, bytes: number) => bool
 export type MovedMessage = ReturnType<typeof importLine>;
 
 /** Returns a message as it leaves this queue. A dead letter does not expire, and loses the properties of a dead letter. */
-export function leaving({ queues }: Pick<Broker, 'queues'>, queue: string, stored: MessageContent): MovedMessage {
+export function leaving(
+  { queues }: Pick<Broker, 'queues'>,
+  queue: string,
+  stored: MessageContent,
+): MovedMessage {
   const isOwn = isDeadLetterQueue(queue) && !queues.deadLetterQueues.isNamed(queue);
   const origin = trustedOriginOf(stored) ?? (isOwn ? sourceQueueOf(queue) : null);
-  if (origin === null && !queues.deadLetterQueues.has(queue)) return { content: stored, letter: null, origin };
+  if (origin === null && !queues.deadLetterQueues.has(queue))
+    return { content: stored, letter: null, origin };
   const { content, letter } = fromDeadLetter(stored);
   return { content: withoutExpiry(content), letter, origin };
 }

@@ -184,7 +184,11 @@ export class MessageChange {
           ? { type: 'barrier' }
           : { type: 'settleShared', group, numbers: taken };
     return {
-      ops: [...[...targets.values()].flatMap(({ ops }) => ops), last, ...(this.#tally?.addNumbers(queue, taken) ?? [])],
+      ops: [
+        ...[...targets.values()].flatMap(({ ops }) => ops),
+        last,
+        ...(this.#tally?.addNumbers(queue, taken) ?? []),
+      ],
       stoppedAt,
     };
   }

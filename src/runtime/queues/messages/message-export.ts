@@ -31,7 +31,12 @@ export class MessageExport {
     if (this.#fill())
       await this.search.scan(({ number, message }) => {
         const { content, letter, origin } = leaving(this.#context.broker, this.search.name, message.content);
-        this.#parts = exportLine(content, { number, letter, clock, origin: message.hasTrustedOrigin ? origin : null });
+        this.#parts = exportLine(content, {
+          number,
+          letter,
+          clock,
+          origin: message.hasTrustedOrigin ? origin : null,
+        });
         turns.count(LINE_STEPS);
         return this.#fill();
       });

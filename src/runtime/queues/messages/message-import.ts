@@ -155,7 +155,7 @@ export class MessageImport {
       ...asLetter,
     });
     // It keeps its retain flag, but is not retained. Only its own queue gets it, and `#commit` checks the space there.
-    const admitted = admission.admit({ ...entered, isRetained: false }, '', now, false);
+    const admitted = admission.admit({ ...entered, isRetained: false }, '', now, false, true);
     if ('reason' in admitted) throw new LineError(`its message is refused, because ${admitted.why}`);
     return { ...entered, ...admitted, isRetained: entered.isRetained };
   }

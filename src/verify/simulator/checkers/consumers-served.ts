@@ -43,7 +43,12 @@ function isDue(group: Group, member: GroupMember, number: number): boolean {
   if (durable === null || declared?.terms?.isPaused === true || durable.queue.damagedFrom < Infinity)
     return false;
   const { queue, source } = durable;
-  if (!group.has(member) || consumer === null || consumer.isBrowser === true || !consumer.hasCapacity(1))
+  if (
+    !group.has(member) ||
+    consumer === null ||
+    consumer.isBrowser === true ||
+    !group.dispatcher.hasCapacity(member)
+  )
     return false;
   // After failures, a consumer may have to settle what it has, or wait for a redelivery.
   if (source.waiting !== null || (source.failures > 0 && groupDeliveries?.unsettled !== 0)) return false;

@@ -13,7 +13,15 @@ import type { JmsProgram, ProgramDeps } from './programs.ts';
 
 export const MIXED_QUEUE = 'events';
 export const mixedQueues = (): readonly DeclaredQueue[] =>
-  queuesFrom({ [MIXED_QUEUE]: { from: [], messagesMax: 60, whenFull: 'dropOldest', directDelivery: true } });
+  queuesFrom({
+    [MIXED_QUEUE]: {
+      from: [],
+      messagesMax: 60,
+      whenFull: 'dropOldest',
+      directDelivery: true,
+      prefetchMax: 5,
+    },
+  });
 
 const [PAUSE_MS_MAX, WORK_MS_MAX, CONSUMERS_MAX, TIME_TO_LIVE_MS] = [300, 150, 3, 400] as const;
 const COLOURS = ['red', 'green', 'blue'] as const;

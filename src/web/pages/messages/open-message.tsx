@@ -60,7 +60,9 @@ export function OpenMessage({
             : [
                 ['why', visibleText(deadLetter.why)],
                 ['since', dateText(deadLetter.at)],
-                ...(deadLetter.queue === undefined ? [] : [['failed in', visibleText(deadLetter.queue)] as const]),
+                ...(deadLetter.queue === undefined
+                  ? []
+                  : [['failed in', visibleText(deadLetter.queue)] as const]),
               ]
         }
       >

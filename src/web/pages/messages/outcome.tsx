@@ -42,10 +42,12 @@ export function movedText(
     isFull,
     held = 0,
     heldNumbers = [],
+    unreturned = 0,
   }: Readonly<{
     messages: number;
     isFull?: boolean | undefined;
     held?: number | undefined;
+    unreturned?: number | undefined;
     heldNumbers?: readonly number[] | undefined;
   }>,
   how: string,
@@ -56,5 +58,9 @@ export function movedText(
     held === 0
       ? ''
       : ` Consumers hold ${countWithNoun(held, 'message, which stays', 'messages, which stay')} here (${numbers}). To get at those, pause the queue, disconnect these consumers, repeat this, and resume the queue.`;
-  return `${countWithNoun(messages, 'message was', 'messages were')} ${how}.${rest}${kept}`;
+  const lost =
+    unreturned === 0
+      ? ''
+      : ` ${countWithNoun(unreturned, 'message has', 'messages have')} no queue to return to.`;
+  return `${countWithNoun(messages, 'message was', 'messages were')} ${how}.${rest}${kept}${lost}`;
 }

@@ -125,7 +125,8 @@ function SettingsFields({ fields }: Readonly<{ fields: Signal<Fields> }>): JSX.E
   const control = (key: QueueSettingKey): JSX.Element => {
     const { kind, label, words, default: usual } = QUEUE_SETTINGS[key];
     const hint = `default: ${key === 'redeliveryDelay' ? '1 s in new pairs' : queueSettingText(key, usual)}`;
-    if (kind === 'number' || kind === 'text') return <TextField key={key} name={label} hint={hint} {...field(key)} />;
+    if (kind === 'number' || kind === 'text')
+      return <TextField key={key} name={label} hint={hint} {...field(key)} />;
     return (
       <label class="field" key={key}>
         <span>{label}</span>
