@@ -4,10 +4,8 @@
  *
  * @module-tag integration
  */
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { projectDirectory } from '../../src/profile/index.ts';
 import {
   authorizationXml,
   brokerXml,
@@ -18,16 +16,7 @@ import {
   type ConfFiles,
 } from '../support/activemq-conf.ts';
 import { freePorts } from '../support/free-ports.ts';
-import { ClientProcess } from '../support/processes/client-process.ts';
-import { importedPair } from '../support/processes/imported-pair.ts';
-
-const JARS = [
-  ...['client', 'broker', 'spring', 'jaas'].map((part) => `activemq-${part}`),
-  ...['aop', 'beans', 'context', 'core', 'expression'].map((part) => `spring3-${part}`),
-  ...'xbean-spring commons-logging geronimo-annotation-1.3-spec geronimo-jms_1.1_spec geronimo-j2ee-management-1.1-spec hawtbuf slf4j-api slf4j-nop'.split(
-    ' ',
-  ),
-].map((name) => `/usr/share/java/${name}.jar`);
+import { importedPair, withActiveMq } from '../support/processes/imported-pair.ts';
 
 const USERS = ['ann', 'bob', 'cy', 'shop'];
 /** A pair can't tell `desk` from `Desk`. One group has the name of a user. */
@@ -151,17 +140,7 @@ for (const [n, seed] of seeds.entries())
       const [oldPort, names] = [await freePorts(1), [...generated.names, ...SPECIAL_NAMES]];
       const files = confOf(generated, seed % 2 === 0, oldPort);
       const conf = await writeConf(files);
-      const program = new ClientProcess([
-        ...[
-          'java',
-          '-XX:TieredStopAtLevel=1',
-          '-XX:+UseSerialGC',
-          `-Dorg.apache.activemq.default.directory.prefix=${conf}/`,
-          '-cp',
-          JARS.join(':'),
-        ],
-        ...[join(projectDirectory, 'test/support/clients/ActiveMqRights.java'), conf, ...names],
-      ]);
+      const program = withActiveMq('ActiveMqRights', conf, names);
       const { port } = await importedPair(conf, 'openwire');
       const allowedAt = async (at: number): Promise<string[]> => {
         const allowed: string[] = [];

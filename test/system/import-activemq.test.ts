@@ -55,7 +55,9 @@ test('names go unchecked, memoryLimit is no capacity, virtual topics collect, an
   ]);
   const counts = await pair.until('a dead letter', async () => {
     const { queues } = await pair.client(active).get('/declared-queues', {});
-    return queues.some(({ name, deadLetters }) => name === 'late' && deadLetters === 1) ? queues : null;
+    return queues.some(({ name, deadLetters }) => name === 'ActiveMQ.DLQ' && deadLetters === 1)
+      ? queues
+      : null;
   });
   expect(Object.fromEntries(counts.map(({ name, messages }) => [name, messages]))).toMatchObject({
     large: 20,

@@ -12,6 +12,7 @@ import { importPairLimits } from './limits.ts';
 import { importLogins } from './logins.ts';
 import { importMoveNeeds } from './move-needs.ts';
 import { importNetworkConnectors } from './network-connectors.ts';
+import { importSettingPlugins } from './plugins.ts';
 import { importPolicies } from './policies.ts';
 import { Report, type ReportText } from './report.ts';
 import { readSpringFiles } from './spring.ts';
@@ -39,6 +40,7 @@ export async function importActiveMq(path: string, request: ImportRequest): Prom
   const topics = await importDestinations(context);
   const access = importAuthorization(context, logins, guards, topics);
   importPolicies(context);
+  importSettingPlugins(context);
   importBroker(context);
   importPairLimits(context, protocols.has('mqtt'));
   await importNetworkConnectors(context);

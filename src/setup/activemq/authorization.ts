@@ -339,8 +339,4 @@ function noteDifferences(
     'rights',
     'ActiveMQ could accept a subscription with a wildcard, and deliver only the permitted topics. The pair refuses it unless the rules allow every topic that it matches',
   );
-  map.remark(
-    'rights',
-    "dead letters are in DLQ.<queue>, so entries that match such names decide who reads them, and one for ActiveMQ.DLQ does not. To read them all, a group needs a rule for 'activemq-queues#DLQ.>'",
-  );
 }

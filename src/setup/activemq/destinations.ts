@@ -40,6 +40,13 @@ export function patternsOf(entry: Element): Destination[] | null {
 export const isPlainPattern = (pattern: string): boolean =>
   activeMqPatternIssue(pattern) === null && typedTextIssue(pattern) === null && !/%[uc]/.test(pattern);
 
+/** Returns the patterns of `queueSettings` for the same queues; null if there are none. */
+export function queuePatternsOf(pattern: string): string[] | null {
+  const stem = pattern.replace(/\.>$/, '');
+  if (!isPlainPattern(pattern) || stem === '*') return null;
+  return pattern === '>' ? ['*'] : stem === pattern ? [pattern] : [stem, `${stem}.*`];
+}
+
 /** Returns null if the pattern has no exact equivalent. Filters that start with `$` would cover queues. */
 export function topicFilterOf(pattern: string): string | null {
   const filter =

@@ -57,18 +57,8 @@ export const ELEMENTS: readonly Row[] = [
   ],
   [
     'loss',
-    'timeStampingBrokerPlugin',
-    "messages keep the expiry that their producer has set, so one with a slow clock can lose them. Synchronise the producers' clocks. To limit the life of messages, see mqtt.messageExpiryMax",
-  ],
-  [
-    'loss',
     'forcePersistencyModeBrokerPlugin',
     'queues store all messages, but a producer does not wait for a non-persistent one, which a crash can lose. Let producers send persistent messages',
-  ],
-  [
-    'differs',
-    'redeliveryPlugin',
-    "when an OpenWire client has used up its own retries, the message becomes a dead letter without further ones. Set jms.redeliveryPolicy in the clients' URLs. For other clients, set failuresMax and redeliveryDelay in queueSettings",
   ],
   [
     'differs',
@@ -106,7 +96,6 @@ export const ELEMENTS: readonly Row[] = [
     'destinationPathSeparatorPlugin',
     'only dots separate the segments of a name. Change the wildcards of your programs',
   ],
-  ['differs', 'deadLetterQueue', 'dead letters are in DLQ.<queue>'],
   ['differs', 'publishedAddressPolicy', 'give clients the addresses of both servers'],
 ];
 
@@ -187,12 +176,12 @@ export const ATTRIBUTES: readonly Row[] = [
   ],
   [
     'differs',
-    'queuePrefetch topicPrefetch durableTopicPrefetch queueBrowserPrefetch',
+    'topicPrefetch durableTopicPrefetch queueBrowserPrefetch',
     "each client's own prefetch applies. Set jms.prefetchPolicy in its URL",
   ],
   [
     'differs',
-    'queuePrefetch=0 topicPrefetch=0 durableTopicPrefetch=0',
+    'topicPrefetch=0 durableTopicPrefetch=0',
     "each client's own prefetch applies. Set jms.prefetchPolicy in its URL",
   ],
   [
@@ -228,7 +217,7 @@ export const ATTRIBUTES: readonly Row[] = [
   [
     'differs',
     'expiration',
-    "dead letters don't expire. To limit them, set messagesMax for DLQ.* in queueSettings",
+    "dead letters don't expire. To limit them, give their queue messagesMax and whenFull: dropOldest in queueSettings",
   ],
   [
     'differs',

@@ -4,8 +4,14 @@ import type { ImportContext } from './context.ts';
 import type { Element } from './element.ts';
 import { ATTRIBUTES, BEANS, ELEMENTS, rowFor, WRAPPERS } from './known-settings.ts';
 import { LOGIN_PLUGINS } from './logins.ts';
+import { SETTING_PLUGINS } from './plugins.ts';
 
-const TRANSLATED_PLUGINS = new Set([...LOGIN_PLUGINS, 'authorizationPlugin', 'discardingDLQBrokerPlugin']);
+const TRANSLATED_PLUGINS = new Set([
+  ...LOGIN_PLUGINS,
+  ...SETTING_PLUGINS,
+  'authorizationPlugin',
+  'discardingDLQBrokerPlugin',
+]);
 
 /** Returns the elements that could keep clients out in a way that the import does not know. */
 export function unknownGuards({ broker }: ImportContext): Guard[] {

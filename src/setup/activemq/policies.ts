@@ -1,15 +1,23 @@
 /** Converts destination policies and the limits of the store to the sections `queueSettings` and `autoQueues`. */
-import { profileSizeText, QUEUE_SETTINGS } from '../../base/index.ts';
+import { OWN_DEAD_LETTER_QUEUE, profileSizeText, QUEUE_SETTINGS } from '../../base/index.ts';
 import { profileOptions } from '../../profile/index.ts';
 import type { ImportContext } from './context.ts';
-import { isPlainPattern, patternsOf } from './destinations.ts';
+import { patternsOf, queuePatternsOf } from './destinations.ts';
 import type { Element } from './element.ts';
 
 const STORE_BYTES_DEFAULT = 100 * 1024 ** 3;
 const INACTIVE_MS_DEFAULT = 60_000;
 const SUBSCRIPTIONS = 'subscription#*';
 
-type Settings = Readonly<{ whenExpired: 'drop' | 'deadLetter'; prioritizedMessages: boolean }>;
+const SHARED_QUEUE = 'ActiveMQ.DLQ';
+const PREFETCH_DEFAULT = 1_000;
+
+type DeadLetters = Readonly<{ whenExpired: 'drop' | 'deadLetter'; deadLetterQueue: string }>;
+/** `prefetchMax`: absent if no entry limits it. */
+type Settings = DeadLetters & Readonly<{ prioritizedMessages: boolean; prefetchMax?: number }>;
+
+const SHARED: DeadLetters = { whenExpired: 'deadLetter', deadLetterQueue: SHARED_QUEUE };
+const DISCARDED: DeadLetters = { whenExpired: 'drop', deadLetterQueue: OWN_DEAD_LETTER_QUEUE };
 
 /** `inactiveMs`: the time after which an empty queue is deleted; null for never. */
 type Policy = Readonly<{ element: Element; settings: Settings; inactiveMs: number | null }>;
@@ -19,7 +27,13 @@ export function importPolicies(context: ImportContext): void {
   const discards = discardsDeadLetters(context);
   const entries = (...path: string[]): Element[] =>
     broker.all('destinationPolicy', 'policyMap', ...path, 'policyEntry');
-  const [fallback] = entries('defaultEntry').map((element) => policyOf(element, discards));
+  const hasPrefetch = broker.descendants().some((one) => one.peek('queuePrefetch') !== undefined);
+  const usual = {
+    ...(discards ? DISCARDED : SHARED),
+    prioritizedMessages: false,
+    ...(hasPrefetch && { prefetchMax: 0 }),
+  };
+  const [fallback] = entries('defaultEntry').map((element) => policyOf(element, usual));
   const byPattern = { queue: new Map<string, Policy>(), topic: new Map<string, Policy>() };
   for (const element of [...entries('policyEntries'), ...entries('entries')]) {
     const patterns = patternsOf(element);
@@ -28,19 +42,17 @@ export function importPolicies(context: ImportContext): void {
         'differs',
         'it names no queue or topic, so it was left out. For temporary queues, use temp/* in queueSettings',
       );
-    else for (const { kind, name } of patterns) byPattern[kind].set(name, policyOf(element, discards));
+    else for (const { kind, name } of patterns) byPattern[kind].set(name, policyOf(element, usual));
   }
-  const standard: Policy = fallback ?? {
-    element: broker,
-    settings: { whenExpired: discards ? 'drop' : 'deadLetter', prioritizedMessages: false },
-    inactiveMs: null,
-  };
+  const standard: Policy = fallback ?? { element: broker, settings: usual, inactiveMs: null };
   const [ofQueues, ofTopics] = [byPattern.queue.get('>') ?? standard, byPattern.topic.get('>') ?? standard];
   const limits = storeLimits(context);
   context.set('queueSettings', {
     '*': { ...limits, whenFull: 'refuse', ...ofQueues.settings },
     'DLQ.*': limits,
-    ...(isSame(ofQueues, ofTopics) ? {} : { [SUBSCRIPTIONS]: ofTopics.settings }),
+    ...(isSame(ofQueues, ofTopics) && !hasPrefetch
+      ? {}
+      : { [SUBSCRIPTIONS]: { ...ofTopics.settings, ...(hasPrefetch && { prefetchMax: 0 }) } }),
     ...patternSettings(byPattern.queue, ofQueues),
   });
   ofQueues.element.note(
@@ -59,7 +71,7 @@ export function importPolicies(context: ImportContext): void {
         policy.settings.whenExpired === 'deadLetter' && ofTopics.settings.whenExpired === 'drop'
           ? 'loss'
           : 'differs',
-        `priorities and expired messages of ${name} are treated as those of other topics, because subscriptions have settings by their own names. Add subscription#<client ID>#<name> to queueSettings`,
+        `priorities, dead letters and expired messages of ${name} are treated as those of other topics, because subscriptions have settings by their own names. Add subscription#<client ID>#<name> to queueSettings`,
       );
   for (const { element } of new Set([ofTopics, ...byPattern.topic.values()]))
     if (!element.children.some(({ name }) => name === 'pendingMessageLimitStrategy'))
@@ -71,7 +83,7 @@ export function importPolicies(context: ImportContext): void {
   broker.note(
     'differs',
     'deadLetterStrategy',
-    'each queue has its dead letters in DLQ.<queue>, including non-persistent messages. Change programs that read ActiveMQ.DLQ. A message that returns again and again also becomes one, after the failuresMax of queueSettings',
+    'non-persistent messages become dead letters too. So does a message that returns again and again, after the failuresMax of queueSettings',
   );
 }
 
@@ -89,8 +101,10 @@ function discardsDeadLetters(context: ImportContext): boolean {
   return dropsAll;
 }
 
-function policyOf(element: Element, discards: boolean): Policy {
-  const keepsExpired = element.all('deadLetterStrategy', '*').map(keepsExpiredMessages).every(Boolean);
+/** `usual`: the settings of a queue without an entry. */
+function policyOf(element: Element, usual: Settings): Policy {
+  const [strategy] = element.all('deadLetterStrategy', '*').map(deadLettersOf);
+  const isDiscarded = usual.whenExpired === 'drop';
   // The first spelling is that of older releases.
   const inactiveMs = ['inactiveTimoutBeforeGC', 'inactiveTimeoutBeforeGC']
     .map((name) => element.number(name))
@@ -98,35 +112,68 @@ function policyOf(element: Element, discards: boolean): Policy {
   return {
     element,
     settings: {
-      whenExpired: keepsExpired && !discards ? 'deadLetter' : 'drop',
+      ...usual,
+      ...(!isDiscarded && strategy),
       prioritizedMessages: element.flag('prioritizedMessages') === true,
+      ...(element.peek('queuePrefetch') !== undefined && { prefetchMax: prefetchMaxOf(element) }),
     },
     inactiveMs: element.flag('gcInactiveDestinations') === true ? (inactiveMs ?? INACTIVE_MS_DEFAULT) : null,
   };
 }
 
-function keepsExpiredMessages(strategy: Element): boolean {
+function prefetchMaxOf(entry: Element): number {
+  const prefetch = entry.number('queuePrefetch') ?? PREFETCH_DEFAULT;
+  const max = prefetch < PREFETCH_DEFAULT ? Math.max(prefetch, 1) : 0;
+  entry.note(
+    max === 0 ? 'unneeded' : 'differs',
+    'queuePrefetch',
+    max === 0
+      ? "each client's own prefetch applies"
+      : `prefetchMax: ${max} in queueSettings. It also limits clients that have set their own prefetch, and those of AMQP and STOMP. A program that acknowledges more messages at a time may have to use a transaction`,
+  );
+  return max;
+}
+
+function deadLettersOf(strategy: Element): DeadLetters {
   if (strategy.name === 'discarding') {
     strategy.close(
       'differs',
-      'expired messages are dropped, but failed ones are kept as dead letters. To limit them, set messagesMax for DLQ.* in queueSettings',
+      'expired messages are dropped, but failed ones are kept in DLQ.<queue>. To limit them, set messagesMax for DLQ.* in queueSettings',
     );
-    return false;
+    return DISCARDED;
   }
-  if (!strategy.name.endsWith('DeadLetterStrategy')) return true;
-  const keeps = strategy.flag('processExpired') !== false;
-  const [prefix = 'ActiveMQ.DLQ.Queue.', suffix = ''] = ['queuePrefix', 'queueSuffix'].map((name) =>
-    strategy.partialText(name),
-  );
-  if (strategy.name.startsWith('individual') && prefix === 'DLQ.' && suffix === '')
-    strategy.remark('translated', 'dead letters are in DLQ.<queue>');
-  else
+  if (!strategy.name.endsWith('DeadLetterStrategy')) return SHARED;
+  const whenExpired = strategy.flag('processExpired') === false ? 'drop' : 'deadLetter';
+  strategy.note('translated', 'processExpired', `whenExpired: ${whenExpired}`);
+  const name = deadLetterQueueIn(strategy);
+  if (name === null) {
     strategy.remark(
       'differs',
-      'dead letters are now in DLQ.<queue>. Change the programs that read them. For lockstep move, list the old queues under deadLetters, unless their names start with ActiveMQ.DLQ',
+      'dead letters are now in DLQ.<queue>, because no queue can have that name. Change the programs that read them, or set deadLetterQueue in queueSettings',
     );
-  strategy.note('translated', 'processExpired', `whenExpired: ${keeps ? 'deadLetter' : 'drop'}`);
-  return keeps;
+    return { whenExpired, deadLetterQueue: OWN_DEAD_LETTER_QUEUE };
+  }
+  strategy.remark('translated', `deadLetterQueue: ${name} in queueSettings`);
+  return { whenExpired, deadLetterQueue: name };
+}
+
+/** Returns the setting `deadLetterQueue`; null if it can't express this strategy. */
+function deadLetterQueueIn(strategy: Element): string | null {
+  const isPlain = (text: string): boolean =>
+    !/[*>+#,?$]|\p{Cc}|^(?:DLQ\.)?(?:forward|temp)\/|^\s|\s$/u.test(text) && text.length < 100;
+  if (strategy.name.startsWith('individual')) {
+    const [prefix = `${SHARED_QUEUE}.Queue.`, suffix = ''] = ['queuePrefix', 'queueSuffix'].map((name) =>
+      strategy.partialText(name),
+    );
+    return prefix + suffix !== '' && isPlain(prefix) && isPlain(suffix) ? `${prefix}*${suffix}` : null;
+  }
+  const [queue] = strategy.all('deadLetterQueue', 'queue');
+  const written =
+    queue?.partialText('physicalName') ??
+    queue?.partialText('name') ??
+    strategy.partialText('deadLetterQueue');
+  const name = written?.replace(/^queue:\/\//, '') ?? SHARED_QUEUE;
+  return name !== '' && isPlain(name) && !name.includes('://') ? name : null;
 }
 
 /** In ActiveMQ, one entry applies to a queue and inherits nothing. So if any entry differs, each gets all its settings. */
@@ -135,19 +182,14 @@ function patternSettings(policies: ReadonlyMap<string, Policy>, ofAll: Policy): 
   const settings = new Map<string, Settings>();
   for (const [name, policy] of policies) {
     const { element } = policy;
-    const stem = name.replace(/\.>$/, '');
-    const patterns = stem === name ? [name] : [stem, `${stem}.*`];
+    const patterns = queuePatternsOf(name);
     if (name === '>' || !needsPatterns)
       element.remark('translated', `${name} has the settings of * in queueSettings`);
     // The three patterns for all queues, dead letters and subscriptions count too.
-    else if (
-      !isPlainPattern(name) ||
-      stem === '*' ||
-      settings.size + patterns.length + 3 > profileOptions.queueSettings.countMax
-    )
+    else if (patterns === null || settings.size + patterns.length + 3 > profileOptions.queueSettings.countMax)
       element.remark(
         isSame(policy, ofAll) ? 'unneeded' : 'loss',
-        `${name} has the settings of all queues for priorities and expired messages, because queueSettings can't hold this pattern`,
+        `${name} has the settings of all queues for priorities, prefetch, dead letters and expired messages, because queueSettings can't hold this pattern`,
       );
     else if (name.startsWith('DLQ.'))
       element.remark('unneeded', 'dead letters neither expire nor have settings of their own');
@@ -155,7 +197,7 @@ function patternSettings(policies: ReadonlyMap<string, Policy>, ofAll: Policy): 
       for (const pattern of patterns)
         if (pattern === name || !policies.has(pattern)) settings.set(pattern, policy.settings);
       element.remark('translated', `${patterns.join(' and ')} in queueSettings`);
-      if (stem.includes('*'))
+      if (patterns[0]?.includes('*'))
         element.remark(
           policy.settings.whenExpired === 'drop' ? 'loss' : 'differs',
           `in queueSettings, the * of ${name} also matches several segments, and the longest pattern wins. Check the queues that it now covers with lockstep queue show`,

@@ -283,6 +283,7 @@ export class DestinationServer {
       autoQueues,
       mqtt,
       patterns: () => this.#settings.queueSettings ?? {},
+      isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
       isFormatInUse: () => true,
     });
     const metadataOf = (context: ConnectionContext): ReplicatedMetadata =>

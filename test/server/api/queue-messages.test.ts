@@ -2,7 +2,13 @@
 import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';
-import { ALREADY_RECEIVED, DEAD_LETTER_SETTINGS, type Op } from '../../../src/core/broker/index.ts';
+import {
+  ALREADY_RECEIVED,
+  DEAD_LETTER_SETTINGS,
+  NO_PROPERTIES,
+  withUserProperties,
+  type Op,
+} from '../../../src/core/broker/index.ts';
 import { toMqtt } from '../../../src/core/translation/index.ts';
 import { recordInterrupted } from '../../../src/server/api/message-audit.ts';
 import type { TaskRequest, TaskResult } from '../../../src/server/api/queue-messages-schema.ts';
@@ -448,4 +454,72 @@ test('a task that needs the role ends when its operator has lost the role', asyn
     code: 'LS_ADMIN_ROLE',
   });
   expect(done()).toBe(0);
+});
+
+/** The queues `a`, `b` and `gone` have had the dead letters 0 to 3 in `dead`, and a client has sent 4 there. */
+async function withSharedDeadLetters() {
+  const sharing = (name: string): Op => ({ ...queue(name), terms: { deadLetterQueue: 'dead' } });
+  const failed = (name: string, number: number): Op[] => [
+    ...sends(name, [`${name}${number}`]),
+    { type: 'fail', name, numbers: [number], why: 'it threw', isFinal: true, at: 5 },
+  ];
+  const properties = withUserProperties(NO_PROPERTIES, { 'dead-letter-queue': 'b' });
+  return operator(
+    ...['a', 'b', 'gone'].map(sharing),
+    ...[...failed('a', 0), ...failed('b', 0), ...failed('gone', 0), ...failed('a', 1)],
+    publish('$queue/dead', 'forged', { properties }),
+    { type: 'endQueue', name: 'gone' },
+  );
+}
+
+test('each message of a shared dead-letter queue returns to its own queue, unless a client has named that', async () => {
+  const { run, textsIn, messagesIn } = await withSharedDeadLetters();
+  expect(await run({ type: 'move', name: 'DLQ.dead', to: 'dead', all: true })).toMatchObject({
+    messages: 3,
+    unreturned: 2,
+  });
+  expect(['a', 'b', 'dead'].map(textsIn)).toEqual([['a0', 'a1'], ['b0'], ['gone0', 'forged']]);
+  expect(messagesIn('a')).toMatchObject([{ properties: { length: 0 } }, { hasTrustedOrigin: undefined }]);
+});
+
+test('a return leaves the dead letters of queues that the operator may not manage', async () => {
+  const { api, wait, textsIn } = await withSharedDeadLetters();
+  const principal = { name: 'bob', role: 'none', grants: { manage: ['dead', 'b'] } } as const;
+  expect(
+    await wait(api().request('POST /declared-queues', { type: 'return', name: 'dead' }, { principal })),
+  ).toMatchObject({ messages: 1, unreturned: 4 });
+  expect(['a', 'b'].map(textsIn)).toEqual([[], ['b0']]);
+});
+
+test("DLQ.<queue> stands for that queue's part of a shared dead-letter queue", async () => {
+  const { run, api, wait, textsIn } = await withSharedDeadLetters();
+  expect((await run({ type: 'find', name: 'DLQ.b' })).found).toEqual([1]);
+  expect(await api().request('POST /payload', { source: 'deadLetters', name: 'b', number: 0 })).toMatchObject(
+    {
+      code: 'LS_QUEUE_NO_MESSAGE',
+    },
+  );
+  expect(await run({ type: 'move', name: 'DLQ.a', to: 'dead', all: true })).toMatchObject({
+    code: 'LS_QUEUE_CHOICE',
+  });
+  expect(
+    await wait(api().request('POST /declared-queues', { type: 'return', name: 'a', numbers: [0, 1] })),
+  ).toMatchObject({ messages: 1, missing: [1] });
+  expect(['a', 'b'].map(textsIn)).toEqual([['a0'], []]);
+});
+
+test('a dead letter keeps its queue when it is moved or imported into a shared dead-letter queue', async () => {
+  const { pair, run, textsIn } = await withSharedDeadLetters();
+  const { text } = await run({ type: 'export', name: 'dead' });
+  await run({ type: 'delete', name: 'dead', all: true });
+  await run({ type: 'import', name: 'dead' }, text);
+  await run({ type: 'import', name: 'DLQ.b' }, fileOf(['older']));
+  await run({ type: 'move', name: 'DLQ.b', to: 'dead', all: true });
+  await pair.takeOver('crash');
+  await run({ type: 'move', name: 'dead', to: 'dead', all: true });
+  expect(['a', 'b', 'dead'].map(textsIn)).toEqual([
+    ['a0', 'a1'],
+    ['b0', 'older'],
+    ['gone0', 'forged'],
+  ]);
 });

@@ -1,6 +1,7 @@
 /** What ActiveMQ's connectors, destinations and policies become. Source: docs/reference/import-activemq.md. */
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { refusedKeys } from '../../../src/setup/profile-values.ts';
 import {
   authorizationXml,
   brokerXml,
@@ -37,6 +38,7 @@ test("a broker without settings gets ActiveMQ's defaults", async () => {
         ...limits,
         whenFull: 'refuse',
         whenExpired: 'deadLetter',
+        deadLetterQueue: 'ActiveMQ.DLQ',
         prioritizedMessages: false,
       },
       'DLQ.*': limits,
@@ -183,6 +185,7 @@ test('a policy inherits nothing from a wider one, and memoryLimit limits no queu
   );
   const [kept, dropped] = ['deadLetter', 'drop'].map((whenExpired) => ({
     whenExpired,
+    deadLetterQueue: 'ActiveMQ.DLQ',
     prioritizedMessages: false,
   }));
   expect(sections['queueSettings']).toEqual({
@@ -194,6 +197,52 @@ test('a policy inherits nothing from a wider one, and memoryLimit limits no queu
     'ticks.kept': kept,
   });
   expect(unneeded).toContain(':3: memoryLimit');
+});
+
+test.each([
+  ['<individualDeadLetterStrategy/>', 'ActiveMQ.DLQ.Queue.*'],
+  ['<individualDeadLetterStrategy queuePrefix="DLQ."/>', 'DLQ.*'],
+  ['<individualDeadLetterStrategy queuePrefix="" queueSuffix=".dead"/>', '*.dead'],
+  ['<individualDeadLetterStrategy queuePrefix="a#"/>', 'DLQ.*'],
+  [
+    '<sharedDeadLetterStrategy><deadLetterQueue><queue physicalName="failed"/></deadLetterQueue></sharedDeadLetterStrategy>',
+    'failed',
+  ],
+  ['<discarding/>', 'DLQ.*'],
+])('%s keeps its dead letters in %s', async (strategy, deadLetterQueue) => {
+  const { sections, unknown } = await imported(
+    policiesXml(
+      `<policyEntry queue=">" queuePrefetch="0"><deadLetterStrategy>${strategy}</deadLetterStrategy></policyEntry>`,
+    ),
+  );
+  expect([sections['queueSettings'], unknown]).toMatchObject([
+    { '*': { deadLetterQueue, prefetchMax: 1 }, 'subscription#*': { prefetchMax: 0 } },
+    '',
+  ]);
+});
+
+test.each([
+  ['', [6, 20, 0, '1 s', 1, '1 s']],
+  [
+    'maximumRedeliveries="-1" initialRedeliveryDelay="5000" redeliveryDelay="10000"',
+    [65_535, 0, 0, '5 s', 2, '10 s'],
+  ],
+  [
+    'maximumRedeliveries="30" useExponentialBackOff="true" maximumRedeliveryDelay="60000"',
+    [30, 31, 0, '1 s', 5, '1 min'],
+  ],
+])('the redelivery policy "%s" becomes a backoff', async (attributes, values) => {
+  const { sections, unknown } =
+    await imported(`<plugins><timeStampingBrokerPlugin zeroExpirationOverride="86400000"/>
+    <redeliveryPlugin fallbackToDeadLetter="true"><redeliveryPolicyMap><redeliveryPolicyMap><redeliveryPolicyEntries>
+    <redeliveryPolicy queue="orders.>" ${attributes}/></redeliveryPolicyEntries></redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin></plugins>`);
+  const patterns = sections['queueSettings'] as Record<string, Record<string, unknown>>;
+  expect([Object.values(patterns['orders.*'] ?? {}), patterns['*']?.['timeToLive'], unknown]).toEqual([
+    values,
+    '1 d',
+    '',
+  ]);
+  expect(await refusedKeys('queueSettings', patterns)).toEqual([]);
 });
 
 test.each([

@@ -304,8 +304,7 @@ export class Consumer extends JmsConsumer {
       original,
       redeliveries: deliveryCount,
       // A message with a cause is one that its client has given up on.
-      mustReachProgram:
-        deliveryCount > 0 && (!wasSeen || (cause !== undefined && cause !== null && !isDeadLetter(message))),
+      mustReachProgram: deliveryCount > 0 && (!wasSeen || (cause !== null && !isDeadLetter(message))),
       isFirstOfGroup: this.#beginsGroup(jms),
       cause,
     });

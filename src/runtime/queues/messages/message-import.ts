@@ -155,9 +155,17 @@ export class MessageImport {
       ...asLetter,
     });
     // It keeps its retain flag, but is not retained. Only its own queue gets it, and `#commit` checks the space there.
-    const admitted = admission.admit({ ...entered, isRetained: false }, '', now, false, true);
+    // The queue that a dead letter has come from may be gone.
+    const checked = entered.hasTrustedOrigin ? queueAddress(queue) : entered.address;
+    const admitted = admission.admit(
+      { ...entered, address: checked, isRetained: false },
+      '',
+      now,
+      false,
+      true,
+    );
     if ('reason' in admitted) throw new LineError(`its message is refused, because ${admitted.why}`);
-    return { ...entered, ...admitted, isRetained: entered.isRetained };
+    return { ...entered, expiresAt: admitted.expiresAt, arrivedAt: admitted.arrivedAt };
   }
 
   async #commit(batch: readonly Parsed[]): Promise<void> {

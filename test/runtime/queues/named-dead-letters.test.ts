@@ -1,0 +1,75 @@
+/** Dead letters in the queue that the setting `deadLetterQueue` names. Source: docs/reference/queues.md. */
+import { expect, test } from 'vitest';
+import { required } from '../../../src/base/index.ts';
+import { trustedOriginOf } from '../../../src/core/broker/index.ts';
+import type { QueuePatterns } from '../../../src/runtime/queues/index.ts';
+import { DestinationServer, numbered } from './destination-harness.ts';
+
+const SHARED = 'ActiveMQ.DLQ';
+const start = (queueSettings: QueuePatterns) => DestinationServer.start({ queueSettings });
+
+function rejectAll(server: DestinationServer, queue: string, texts: readonly string[]): void {
+  server.send(queue, texts);
+  const reader = server.receiver(queue);
+  for (const { unacked } of reader.take()) reader.consumer.reject(unacked, 'it makes no sense');
+  server.commit();
+  reader.close();
+}
+
+const originsIn = ({ broker }: DestinationServer, name: string) =>
+  Array.from(required(broker.queues.get(name), name).queue.since(0), ({ message }) =>
+    trustedOriginOf(message),
+  );
+
+test.each([
+  [SHARED, [SHARED, SHARED]],
+  ['*.dead', ['a.dead', 'b$&.dead']],
+  ['DLQ.ALL', ['DLQ.ALL', 'DLQ.ALL']],
+  ['DLQ.*', ['DLQ.a', 'DLQ.b$&']],
+])('with %s, dead letters go to %j', async (deadLetterQueue, names) => {
+  const server = await start({ '*': { deadLetterQueue } });
+  for (const queue of ['a', 'b$&']) rejectAll(server, queue, [queue]);
+  expect(new Set(server.names)).toEqual(new Set(['a', 'b$&', ...names]));
+  expect([...new Set(names)].flatMap((name) => server.textsIn(name))).toEqual(['a', 'b$&']);
+});
+
+test('only the server writes an origin, and it lasts through a checkpoint and a failover', async () => {
+  const server = await start({ '*': { deadLetterQueue: SHARED } });
+  const set = { 'dead-letter-queue': 'payments' };
+  server.send(SHARED, ['forged'], { set });
+  server.send('a', ['forged too'], { set });
+  rejectAll(server, 'a', []);
+  server.checkpoint();
+  rejectAll(server, 'b', ['later']);
+  await server.failOver();
+  expect(originsIn(server, SHARED)).toEqual([null, 'a', 'b']);
+});
+
+test.each([
+  [{ '*': { whenFull: 'dropOldest' } }, 5],
+  [{ 'Active*': { whenFull: 'dropOldest' } }, 5],
+  [{ [SHARED]: { whenFull: 'dropOldest' } }, 2],
+  [{ [`${SHARED}*`]: { whenFull: 'dropOldest' } }, 2],
+] as const)('with a limit of 2 and %j, it keeps %i', async (patterns, count) => {
+  const server = await start({ 'q*': { deadLetterQueue: SHARED }, 'A*': { messagesMax: 2 }, ...patterns });
+  server.handle('q');
+  server.handle(SHARED);
+  for (const text of numbered(5)) rejectAll(server, 'q', [text]);
+  expect(server.textsIn(SHARED)).toEqual(numbered(5).slice(-count));
+});
+
+test('a dead letter neither expires there, nor leaves when it fails again, also after a restart', async () => {
+  const settings = { deadLetterQueue: SHARED, whenExpired: 'deadLetter', failuresMax: 1 } as const;
+  const server = await start({ '*': settings });
+  server.send('q', ['late'], { expiresAt: server.context.pairClock.now() + 100 });
+  await server.run(5_000);
+  for (const outcome of ['fail', 'reject'] as const) {
+    const reader = server.receiver(SHARED, { credit: 1 });
+    reader.consumer[outcome](reader.next().unacked, 'it threw');
+    reader.close();
+    server.checkpoint();
+    await server.failOver();
+    await server.run(5_000);
+    expect([server.names, server.textsIn(SHARED)]).toEqual([[SHARED, 'q'], ['late']]);
+  }
+});
