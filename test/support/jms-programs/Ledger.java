@@ -52,6 +52,7 @@ class Ledger {
             : stored.getOrDefault(name, 0) > 1 ? "storedTwice"
             : shown.getOrDefault(name, 0) > 1 ? "repeatedUnmarked"
             : ids.getOrDefault(check.get("from") + name, Set.of()).size() > 1 ? "idChanged"
+            : dead.contains(name) && check.has("neverGivesUp") ? "deadLetter"
             : dead.contains(name) && !shown.containsKey(name) ? "deadUnseen"
             : null;
         if (rule != null) broken.computeIfAbsent(rule, key -> new ArrayList<>()).add(name);

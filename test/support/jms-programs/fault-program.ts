@@ -81,10 +81,10 @@ export function faultProgram(
         reopenEvery: maybe(1, 4),
         ...manager(),
       });
-    // If the client never gives up, a dead letter of a branch counts as lost.
+    // If the client never gives up, no message of a branch may become a dead letter.
     const neverGivesUp = hasXa && connection.options['jms.redeliveryPolicy.maximumRedeliveries'] === -1;
-    const dead = durable || neverGivesUp ? undefined : from.replace('//', '//DLQ.');
-    return { verb: 'check', name: connection.name, options: { to, from, durable, out, dead } };
+    const dead = durable ? undefined : from.replace('//', '//DLQ.');
+    return { verb: 'check', name: connection.name, options: { to, from, durable, out, dead, neverGivesUp } };
   });
 
   for (let n = 1 + random.below(2); n > 0; n -= 1) {

@@ -122,8 +122,8 @@ export class OpenTransaction {
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {
     if (unacked.isHeld) unacked.advance('transacted');
-    // If its consumer has closed, the message is back in its queue, and the commit must fail.
-    else if (!unacked.hasEnded || unacked.member.isAttached) return;
+    // If its consumer has closed or has given it back, the message is in its queue again, and the commit must fail.
+    else if (!unacked.hasEnded || (unacked.stage === 'leaving' && unacked.member.isAttached)) return;
     this.#outcomes.set(unacked, outcome);
   }
 

@@ -11,6 +11,8 @@ import type { OpenWireHost } from './host.ts';
 
 /** The pauses before a message is offered again, which double. */
 const [PAUSE_MS_MIN, PAUSE_MS_MAX] = [500, 8_000] as const;
+/** One session of the resource adapter may work on a message for this long, while the others commit and reject its repeats. */
+const ADAPTER_WORK_MS = 60_000;
 const REJECTED_MAX = 100_000;
 /** The clients for C++ and .NET give their cause this class. Java's knows the messages of its transactions. */
 const OTHER_CLIENTS = 'javax.jms.JMSException';
@@ -30,8 +32,8 @@ export class Repeats {
   /** Only its acknowledgements tell. */
   #session: 'unknown' | 'transacted' | 'plain' = 'unknown';
   readonly #held: UnackedDelivery[] = [];
-  /** For each `brokerSequenceId` that was rejected, the number of commits until then. */
-  readonly #rejected = new Map<number, number>();
+  /** For each `brokerSequenceId` that was rejected, the number of commits until then, and the time of its first rejection. */
+  readonly #rejected = new Map<number, Readonly<{ commits: number; since: number }>>();
   #commits = 0;
   #pauseMs: number = PAUSE_MS_MIN;
   #cancel: Cancel | null = null;
@@ -62,20 +64,23 @@ export class Repeats {
   add(member: QueueConsumer, unacked: UnackedDelivery, { cause, last }: Ack): void {
     const { client, replay } = this.#host;
     const sequence = last?.brokerSequence ?? 0;
+    const now = client.context.clock.now();
+    const { commits = Infinity, since = now } = this.#rejected.get(sequence) ?? {};
     const mayBeTransacted =
       this.#session === 'unknown'
-        ? cause?.className === OTHER_CLIENTS ||
-          (isFromAdapter(cause) && (client.hasUsedTransactions || replay.hasTransactions))
+        ? cause?.className === OTHER_CLIENTS || isFromAdapter(cause)
         : this.#session === 'transacted';
-    if (!mayBeTransacted || (this.#rejected.get(sequence) ?? Infinity) < this.#commits) {
+    const mayTakeLater = isFromAdapter(cause)
+      ? replay.hasTransactions || now - since < ADAPTER_WORK_MS
+      : commits >= this.#commits;
+    if (!mayBeTransacted || !mayTakeLater) {
       this.#rejected.delete(sequence);
       client.context.traffic.repeats += 1;
       client.warn('LS_OPENWIRE_REPEAT', jmsErrors.LS_OPENWIRE_REPEAT(this.#name));
       return member.reject(unacked, ALREADY_RECEIVED);
     }
     if (this.#rejected.size >= REJECTED_MAX) this.#rejected.clear();
-    // The adapter's other sessions go on committing while one still works on this message.
-    if (!isFromAdapter(cause) || !replay.hasTransactions) this.#rejected.set(sequence, this.#commits);
+    this.#rejected.set(sequence, { commits: this.#commits, since });
     this.#held.push(unacked);
     this.#cancel ??= client.context.clock.after(this.#pauseMs, () => {
       this.#cancel = null;

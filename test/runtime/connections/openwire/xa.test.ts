@@ -393,8 +393,9 @@ test('the dead letters of a queue that has gone are listed by themselves', async
 
 test('without transactions, a repeat that the resource adapter rejects is a dead letter', async () => {
   const { pair, client, receives } = await withOrder();
-  const cause = { className: 'java.lang.Throwable', message: 'Duplicate delivery to ActiveMQSession' };
-  client.acknowledge(null, receives[0], { ackType: ACK.poison, cause });
+  await pair.fill('orders', 'other');
+  client.acknowledge(null, client.messages[1]);
+  rejectAsAdapter(client, receives[0]);
   await pair.run(1_000);
   expect(deadLetterReasons(pair, 'orders')).toHaveLength(1);
 });
@@ -407,10 +408,7 @@ test("a repeat that the resource adapter rejects is no dead letter while the ada
   const reject = async (): Promise<void> => {
     await pair.run(3_000);
     const order = client.messages.findLast((_, n) => client.texts[n].startsWith('order'));
-    client.acknowledge(null, order, {
-      ackType: ACK.poison,
-      cause: { className: 'java.lang.Throwable', message: 'Duplicate delivery to ActiveMQSession' },
-    });
+    rejectAsAdapter(client, order);
   };
   await reject();
   await pair.fill('orders', 'other');
@@ -422,6 +420,37 @@ test("a repeat that the resource adapter rejects is no dead letter while the ada
     client.texts.filter((text) => text === 'order*').length,
     deadLetterReasons(pair, 'orders'),
   ]).toEqual([3, []]);
+});
+
+const rejectAsAdapter = (client: XaClient, message: XaClient['messages'][number] | undefined): void =>
+  client.acknowledge(null, message, {
+    ackType: ACK.poison,
+    cause: { className: 'java.lang.Throwable', message: 'Duplicate delivery to ActiveMQSession' },
+  });
+
+test('a branch is rolled back if its message has returned to the queue meanwhile', async () => {
+  const { pair, client, receives, lengths } = await withOrder();
+  await client.work(X, { receives, sends: REPLY });
+  rejectAsAdapter(client, receives[0]);
+  await pair.run(1_000);
+  expect([await client.ask(X, 'commit'), lengths()]).toEqual([RB, { orders: 1, replies: 0 }]);
+});
+
+test('the resource adapter may reject a repeat for a minute, while its other sessions commit', async () => {
+  const { pair, client } = await withOrder();
+  const deadLetters: number[] = [];
+  for (let n = 0; n < 9; n += 1) {
+    await pair.fill('orders', `other ${n}`);
+    await client.work(Y, { receives: [client.messages[client.texts.indexOf(`other ${n}`)]] });
+    expect(await client.ask(Y, 'commit')).toBe('ok');
+    rejectAsAdapter(
+      client,
+      client.messages.findLast((_, at) => client.texts[at].startsWith('order')),
+    );
+    await pair.run(8_000);
+    deadLetters.push(deadLetterReasons(pair, 'orders').length);
+  }
+  expect([deadLetters[5], deadLetters[8]]).toEqual([0, 1]);
 });
 
 describe('beside queues', () => {
