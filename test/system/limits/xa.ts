@@ -19,7 +19,8 @@ async function inParallel(
   const client = await connect(site);
   let next = 0;
   const work = async (): Promise<void> => {
-    while (next < count) await each(client, next++);
+    // It never fails over, so it need not remember its commands.
+    for (; next < count; client.tracked = []) await each(client, next++);
   };
   await Promise.all(Array.from({ length: 100 }, work));
   client.close();
@@ -31,6 +32,7 @@ async function expectRefusal(site: Site, xid: string, text: string, why: string)
     ROLLED_BACK,
     expect.stringContaining(why),
   ]);
+  expect(await client.ask(xid, 'rollback')).toBe('ok');
   client.close();
 }
 
