@@ -17,10 +17,12 @@ import {
 import { queuesFrom, SettingsResolver, type QueuePatterns } from '../../../src/runtime/queues/index.ts';
 import { settingsOf, withSettings } from '../../../src/core/broker/queues/queue-policy.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
+import { CURRENT_RELEASE, seventhRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 
 const UNUSUAL: QueueSettingValues = {
+  ...QUEUE_DEFAULTS,
   ...{
     messagesMax: 7,
     sizeMax: 4096,
@@ -28,9 +30,6 @@ const UNUSUAL: QueueSettingValues = {
     whenExpired: 'deadLetter',
     failuresMax: 9,
     keepOrder: true,
-    prioritizedMessages: true,
-    directDelivery: false,
-    parked: false,
   },
   ...{ redeliveryDelay: 250, redeliveryImmediate: 0, redeliveryMultiplier: 3, redeliveryDelayMax: 9_000 },
 };
@@ -48,11 +47,17 @@ const subscription = (filter: string) =>
 const SUBSCRIPTION = subscription('t').name;
 
 test('every setting comes back as it was stored', () => {
-  // `parked` does not affect the broker, so only the queue's own settings have it.
-  expect(
-    QUEUE_SETTING_KEYS.filter((key) => (UNUSUAL[key] ?? QUEUE_DEFAULTS[key]) === QUEUE_DEFAULTS[key]),
-  ).toEqual(['prioritizedMessages', 'directDelivery', 'parked']);
-  for (const values of [UNUSUAL, QUEUE_DEFAULTS]) {
+  const unusual = { ...UNUSUAL, deadLetterQueue: 'dead' };
+  // These don't affect how an entry is applied, so only the queue's own settings have them.
+  expect(QUEUE_SETTING_KEYS.filter((key) => unusual[key] === QUEUE_DEFAULTS[key])).toEqual([
+    'timeToLive',
+    'rejectedRetries',
+    'prioritizedMessages',
+    'prefetchMax',
+    'directDelivery',
+    'parked',
+  ]);
+  for (const values of [unusual, QUEUE_DEFAULTS]) {
     const { settings, terms } = withSettings(plainQueue('q'), values);
     const writer = new ByteWriter();
     encodeTerms(writer, 'operator', terms);
@@ -165,3 +170,25 @@ test('existing queues of every kind follow the patterns, and keep their own sett
   expect(all().map(({ terms }) => terms?.isPaused)).toEqual(names.map(() => true));
   expect(each('whenExpired')).toEqual(['drop', 'drop', 'drop', 'deadLetter', 'drop']);
 });
+
+test.each([
+  ['this release', CURRENT_RELEASE, 7, 'dead'],
+  ['0.7.0', seventhRelease(), 5, undefined],
+])(
+  'beside %s, a named dead-letter queue gives the pair its format, or waits',
+  async (_, release, format, named) => {
+    const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: release } });
+    await pair.fill('q', 'a');
+    for (const more of [{ failuresMax: 3 }, { failuresMax: 4, deadLetterQueue: 'dead' }]) {
+      void pair.server.setQueues([], { '*': more });
+      await pair.run(10_000);
+    }
+    const { broker, replication } = pair.server;
+    const { terms, settings } = required(broker.queues.get('q'), 'the queue');
+    expect([replication.formats.current.store, terms?.deadLetterQueue, settings.failuresMax]).toEqual([
+      format,
+      named,
+      4,
+    ]);
+  },
+);

@@ -162,7 +162,7 @@ test.each(QUEUE_SETTING_KEYS)('a repeated `create` neither sets nor resets %s', 
   const other =
     option.kind === 'number'
       ? queueSettingText(key, option.default + 1)
-      : Object.keys(option.words).find((word) => word !== String(option.default));
+      : (Object.keys(option.words).find((word) => word !== String(option.default)) ?? 'other');
   const { command } = await queueOperator({});
   const [special, plain] = [create('special', { [key]: other }), create('plain')];
   for (const one of [special, plain, special, plain])

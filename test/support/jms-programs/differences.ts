@@ -93,7 +93,7 @@ export const DIFFERENCES: readonly Difference[] = [
 
   {
     kind: 'silent',
-    what: 'Dead letters go to `DLQ.<name>`, never to `ActiveMQ.DLQ`. They also have the properties `dead-letter-queue`, `-reason` and `-time`',
+    what: 'Dead letters go to `DLQ.<name>`, unless the setting `deadLetterQueue` names `ActiveMQ.DLQ`, as in an imported pair. They also have the properties `dead-letter-queue`, `-reason` and `-time`',
     why: 'Rules and limits apply to each queue, and all protocols have these properties',
     explains: ({ field, activeMq }) => field.startsWith('dead-letter-') && 'originalExpiration' in activeMq,
   },

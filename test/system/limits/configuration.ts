@@ -138,7 +138,15 @@ const OPERATORS: Row = {
 };
 
 /** The first queue has the most filters, and the highest value of each number that is stored with a queue. */
-const HIGHEST = ['messagesMax', 'sizeMax', 'failuresMax', 'redeliveryImmediate', 'redeliveryMultiplier'];
+const HIGHEST = [
+  'messagesMax',
+  'sizeMax',
+  'failuresMax',
+  'rejectedRetries',
+  'redeliveryImmediate',
+  'redeliveryMultiplier',
+  'prefetchMax',
+];
 const QUEUES = times(maxOf('queues'), (n) => `q${n}`);
 const FIRST = {
   from: times(maxOf('queues.*.from'), (n) => `from/${n}`),

@@ -87,6 +87,8 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...[
       'forwards',
       'forwards.*.from',
+      'queueSettings.*.prefetchMax',
+      'queueSettings.*.rejectedRetries',
       'queueSettings.*.redeliveryImmediate',
       'queueSettings.*.redeliveryMultiplier',
     ],
