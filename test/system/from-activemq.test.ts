@@ -219,9 +219,9 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
     'orders.web': [7, 0],
     'orders.audit': [1, 0],
     'orders.later': [1, 0],
-    'orders.failing': [0, 1],
-    'invoices.failing': [0, 1],
-    'Team.crm.Events.new': [2, 2],
+    'ActiveMQ.DLQ': [3, 3],
+    'invoices.failing.dead': [1, 1],
+    'Team.crm.Events.new': [2, 0],
     'Team.all.Events.>': [4, 0],
     'subscription#billing#north': [3, 0],
     'subscription#reports#all': [4, 0],
@@ -229,7 +229,7 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
   const exported = await pair.run('queue export orders.later --on', survivor, ['--profile', made]);
   const deliverAt = Date.parse(/"deliverAt":"(.*?)"/.exec(exported.output)?.[1] ?? '');
   expect(Math.abs(deliverAt - dueAt)).toBeLessThan(3_000);
-  for (const name of ['orders.failing', 'invoices.failing'])
+  for (const name of ['orders.failing', 'invoices.failing.dead'])
     await pair.client(survivor).post('/declared-queues', { type: 'return', name });
 
   const wanted = { clientId: 'reports', name: 'all', topic: 'prices.>', selector: null, isNoLocal: false };
@@ -262,6 +262,8 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
     expect(await site.step('receive', queue, { count: 1 })).toEqual([
       expect.stringMatching(`^${queue}0 to=queue://${queue} .*dlqDeliveryFailureCause`),
     ]);
+  await site.step('send', 'invoices.failing');
+  await site.step('reject', 'invoices.failing', { count: 1 });
   await withPassword(ofPair, 'bob', { clientId: 'reports' });
   const all = await site.step('receive', 'topic://prices.>', { durable: 'all', count: 5 });
   expect(bodies(all)).toEqual(['m0', 'm1', 'm2', 'south0', 'm0']);
@@ -275,4 +277,7 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
   await withCertificate(ofActiveMq, 'admin');
   expect(await site.step('receive', 'orders', { count: ORDERS })).toEqual(sentBy('admin', orders));
   expect(await site.step('browse', 'ActiveMQ.DLQ')).toHaveLength(2);
+  expect(await site.step('browse', 'invoices.failing.dead')).toEqual([
+    expect.stringContaining('dlqDeliveryFailureCause'),
+  ]);
 });

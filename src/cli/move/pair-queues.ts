@@ -58,11 +58,17 @@ export class PairQueues {
   }
 
   /** Returns null if all messages are in the other queue, otherwise why they are not. */
-  async moveAll(name: string, to: string): Promise<string | null> {
+  async moveAll(name: string, to: string, trustsOrigins = false): Promise<string | null> {
     while ((await this.stateOf(name)).length > 0) {
       let active = this.#servers.own;
       const first = await this.#send((client) =>
-        (active = client).post('/queue-messages', { type: 'move', name, to, all: true }),
+        (active = client).post('/queue-messages', {
+          type: 'move',
+          name,
+          to,
+          all: true,
+          ...(trustsOrigins && { trustsOrigins }),
+        }),
       );
       if (first.kind !== 'done') return first.why;
       const send = (step: BodyOf<'POST /queue-messages'>) =>

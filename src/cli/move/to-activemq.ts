@@ -2,7 +2,7 @@
 import { countWithNoun, deadLetterQueueOf, isDeadLetterQueue } from '../../base/index.ts';
 import type { QueueRow } from '../queues/queue-requests.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import type { MoveRun } from './move-run.ts';
+import { matchesAny, type MoveRun } from './move-run.ts';
 import { lengthIn } from './pair-queues.ts';
 
 const sourceOf = (queue: string): string => `the queue ${quoteClientId(queue)}`;
@@ -15,6 +15,22 @@ function whyNoWayBack({ name, origin }: QueueRow, { own }: MoveRun): string | nu
   return /[,?]/.test(name)
     ? 'ActiveMQ reads , and ? in a name as syntax. Move them to another queue first'
     : null;
+}
+
+/** Dead letters return to the queue in which ActiveMQ would have put them. */
+function commandsFor(
+  { name, deadLetters, deadLetterQueue }: QueueRow,
+  { file }: MoveRun,
+): [verb: string, queue: string, ...more: string[]][] {
+  if (deadLetterQueue === name) return [['deadLetters', name, name]];
+  if (deadLetters === 0 || isDeadLetterQueue(name)) return [['queue', name]];
+  const [individual] = file.deadLetters.flatMap((entry) =>
+    typeof entry !== 'string' && matchesAny([entry.of], name) ? entry.prefix + name + entry.suffix : [],
+  );
+  return [
+    ['queue', name],
+    ['deadLetters', deadLetterQueueOf(name), deadLetterQueue ?? individual ?? 'ActiveMQ.DLQ', name],
+  ];
 }
 
 export async function moveToActiveMq(run: MoveRun): Promise<void> {
@@ -30,14 +46,8 @@ export async function moveToActiveMq(run: MoveRun): Promise<void> {
     if (why !== null)
       left.set(sourceOf(name), [`it has ${countWithNoun(messages + deadLetters, 'message')}. ${why}`]);
     else
-      for (const queue of [
-        name,
-        ...(deadLetters > 0 && !isDeadLetterQueue(name) ? [deadLetterQueueOf(name)] : []),
-      ])
-        counts.set(
-          queue,
-          (await run.transfer(sourceOf(queue), [queue === name ? 'queue' : 'deadLetters', queue])).messages,
-        );
+      for (const command of commandsFor(row, run))
+        counts.set(command[1], (await run.transfer(sourceOf(command[1]), command)).messages);
   }
   await run.finish(true);
   const after = await pair.all();

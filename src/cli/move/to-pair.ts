@@ -20,7 +20,7 @@ type Counts = Readonly<{ queues: readonly string[]; sizes: ReadonlyMap<string, n
 
 export class MoveToPair {
   readonly #run: MoveRun;
-  /** The subscriptions in the pair whose backlog waits in the mover's queue. */
+  /** The queues in the pair whose messages wait in the mover's queue. */
   readonly #unfinished = new Set<string>();
   /** False once ActiveMQ has not shown its counts. */
   #isChecked = true;
@@ -152,12 +152,26 @@ export class MoveToPair {
 
   async #moveStored(queues: readonly string[]): Promise<void> {
     await this.#moveSubscriptions();
-    for (const queue of queues)
-      if (!this.#run.left.get(sourceOf(queue))?.length)
-        await this.#run.transfer(sourceOf(queue), [
-          this.#hasDeadLetters(queue) ? 'deadLetters' : 'queue',
-          queue,
-        ]);
+    for (const queue of queues) {
+      const source = sourceOf(queue);
+      if (this.#run.left.get(source)?.length) continue;
+      if (!this.#hasDeadLetters(queue)) await this.#run.transfer(source, ['queue', queue]);
+      else if (await this.#keepsItsName(queue))
+        await this.#moveThrough(source, ['deadLetters', queue], queue);
+      else await this.#run.transfer(source, ['deadLetters', queue]);
+    }
+  }
+
+  /** Returns true if the pair's settings name this dead-letter queue too. It then exists there. */
+  async #keepsItsName(queue: string): Promise<boolean> {
+    const { pair, mover } = this.#run;
+    const rows = await pair.all();
+    if (rows.every(({ deadLetterQueue }) => deadLetterQueue === undefined)) return false;
+    const isNew = rows.every(({ name }) => name !== queue);
+    if (isNew) await (isDeadLetterQueue(queue) ? mover.run(['create', queue]) : pair.create(queue));
+    if ((await pair.all()).some((row) => row.name === queue && row.deadLetterQueue === queue)) return true;
+    if (isNew) await pair.deleteUnused((name) => name === queue);
+    return false;
   }
 
   async #moveSubscriptions(): Promise<void> {
@@ -184,7 +198,6 @@ export class MoveToPair {
     }
   }
 
-  /** A client can't send to one subscription, so the backlog passes through a queue of its own. */
   async #moveBacklog(source: string, words: readonly string[], user: string | null): Promise<void> {
     const { pair, terms, left } = this.#run;
     const [clientId = '', name = '', topic = '', selector, noLocal] = words;
@@ -192,15 +205,18 @@ export class MoveToPair {
     const created = await pair.subscribe({ ...wanted, dryRun: terms.isDryRun });
     if (created.kind !== 'done') return void left.set(source, [created.why]);
     const queue = created.queue ?? `subscription#${clientId}#${name}`;
-    const through = this.#run.own.forBacklog(queue);
-    if (terms.isDryRun) {
-      await this.#run.transfer(source, ['subscription', ...words, through], queue);
-      return;
-    }
-    await this.#run.watch(queue);
-    const { reasons } = await this.#run.transfer(source, ['subscription', ...words, through], queue);
+    await this.#moveThrough(source, ['subscription', ...words], queue);
+  }
+
+  /** A client can neither send to one subscription nor name the origin of a dead letter. So these pass through a queue of the mover. */
+  async #moveThrough(source: string, command: readonly string[], queue: string): Promise<void> {
+    const { pair, own, terms, left } = this.#run;
+    const through = own.forBacklog(queue);
+    if (!terms.isDryRun) await this.#run.watch(queue);
+    const { reasons } = await this.#run.transfer(source, [...command, through], queue);
+    if (terms.isDryRun) return;
     const why =
-      (await pair.moveAll(through, queue)) ??
+      (await pair.moveAll(through, queue, command[0] === 'deadLetters')) ??
       (await pair.moveAll(deadLetterQueueOf(through), deadLetterQueueOf(queue)));
     if (why === null) return;
     this.#unfinished.add(queue);

@@ -57,9 +57,9 @@ export class DeadLetterQueues {
    */
   locate(name: string): MessagePlace {
     const source = sourceQueueOf(name);
-    if (source === name || this.#queueOf(name)?.queue.length || this.isNamed(name)) return { name };
+    if (source === name || this.#queueOf(name)?.queue.length) return { name };
     if (this.isNamed(source)) return { name: source };
-    const named = this.namedFor(source);
+    const named = this.isNamed(name) ? null : this.namedFor(source);
     return named === null ? { name } : { name: named, origin: source };
   }
 

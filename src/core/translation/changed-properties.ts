@@ -1,5 +1,5 @@
 /** Changes single fields in the section `properties` of an AMQP message. All other values keep their bytes. */
-import { isTopicFilter, mqttTopicOf } from '../../base/index.ts';
+import { isTopicFilter, LIMITS, mqttTopicOf } from '../../base/index.ts';
 import {
   AmqpMessage,
   AmqpWriter,
@@ -46,6 +46,16 @@ export function withQueue(content: MessageContent, name: string): MessageContent
       );
     });
   return { ...content, address: queueAddress(name), payload: changed ?? payload };
+}
+
+/** Returns the one queue that an OpenWire client has named as the message's original destination; null if there is none. */
+export function originalQueueOf({ header, payload }: MessageContent): string | null {
+  const origin = header && unlessMalformed(() => originIn(new AmqpMessage(payload)));
+  return origin?.kind === 'queue' &&
+    /^[^+#,\p{Cc}]+$/u.test(origin.name) &&
+    origin.name.length <= LIMITS.queueNameLength
+    ? origin.name
+    : null;
 }
 
 /** Gives a message the topic that an OpenWire client has named as its original destination, if there is one. */

@@ -30,7 +30,14 @@ export {
   type OutgoingTerms,
 } from './to-amqp.ts';
 export { bodyIncludes, toMqtt } from './to-mqtt.ts';
-export { withOriginalTopic, withoutExpiry, withoutUserId, withQueue, withTo } from './changed-properties.ts';
+export {
+  originalQueueOf,
+  withOriginalTopic,
+  withoutExpiry,
+  withoutUserId,
+  withQueue,
+  withTo,
+} from './changed-properties.ts';
 export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
 export { delayOf, fromJms, type JmsMessage } from './from-jms.ts';
 export { toJms, type DeliveredJms } from './to-jms.ts';

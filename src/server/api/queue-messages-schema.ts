@@ -32,7 +32,18 @@ const all = z.boolean().optional().describe('Must be true without `numbers`, `co
 
 export const taskRequestSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.enum(['find', 'count', 'export']), ...choice }),
-  z.strictObject({ type: z.enum(['move', 'copy']), ...choice, all, to: name }),
+  z.strictObject({
+    type: z.enum(['move', 'copy']),
+    ...choice,
+    all,
+    to: name,
+    trustsOrigins: z
+      .boolean()
+      .optional()
+      .describe(
+        "For a move to a named dead-letter queue, with the role `decide`: each message has failed in the queue that OpenWire's `originalDestination` names.",
+      ),
+  }),
   z.strictObject({ type: z.literal('delete'), ...choice, all }),
   z.strictObject({
     type: z.literal('import'),

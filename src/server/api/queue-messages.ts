@@ -136,9 +136,9 @@ function taskOf(
         return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('none'));
       const action =
         body.type === 'move' ? moveAction(server, { from: body.name, to: body.to }, operator) : body;
-      return action === null
-        ? refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'))
-        : changeTask(server, action, choice, tally);
+      if (action === null) return refusedResult('LS_QUEUE_CHOICE', messageTaskErrors.LS_QUEUE_CHOICE('same'));
+      const trustsOrigins = 'to' in body && body.trustsOrigins === true && operator.role === 'decide';
+      return changeTask(server, 'to' in action ? { ...action, trustsOrigins } : action, choice, tally);
     }
   }
 }

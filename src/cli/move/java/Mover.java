@@ -78,7 +78,7 @@ public class Mover {
         return;
       case "queue":
       case "deadLetters":
-        QueueSource queue = new QueueSource(brokers, words.get(0), verb.equals("deadLetters"));
+        QueueSource queue = new QueueSource(brokers, words, verb.equals("deadLetters"));
         new Transfer(brokers, parent, queue, brokers.isDryRun).run();
         if (queue.hasSeenFailure) parent.write("item");
         return;

@@ -9,12 +9,16 @@ class QueueSource extends Source {
   boolean hasSeenFailure;
   private final ActiveMQQueue queue;
   private final boolean hasDeadLetters;
+  /** For dead letters: the queue that gets all of them, and on the way back their origin. Empty: each has its own. */
+  private final String to, failedIn;
   private final Set<ActiveMQDestination> created = new HashSet<>();
 
-  QueueSource(Brokers brokers, String name, boolean hasDeadLetters) {
-    super(brokers, "queue " + name);
-    queue = new ActiveMQQueue(name);
+  QueueSource(Brokers brokers, List<String> words, boolean hasDeadLetters) {
+    super(brokers, "queue " + words.get(0));
+    queue = new ActiveMQQueue(words.get(0));
     this.hasDeadLetters = hasDeadLetters;
+    to = words.size() > 1 ? words.get(1) : "";
+    failedIn = words.size() > 2 ? words.get(2) : "";
   }
 
   @Override
@@ -72,6 +76,7 @@ class QueueSource extends Source {
       String name = origin.getPhysicalName();
       copy.setDestination(new ActiveMQQueue(name.startsWith(DEAD_LETTERS) ? name : DEAD_LETTERS + name));
     }
+    if (!to.isEmpty()) copy.setDestination(new ActiveMQQueue(to));
     return null;
   }
 
@@ -83,7 +88,6 @@ class QueueSource extends Source {
     if (Long.valueOf(0).equals(copy.getProperty("redeliveryDelay"))) copy.removeProperty("redeliveryDelay");
     if (!hasDeadLetters) return;
     for (String part : List.of("queue", "reason", "time")) removeProperty(copy, "dead-letter-" + part);
-    copy.setOriginalDestination(new ActiveMQQueue(queue.getPhysicalName().substring(DEAD_LETTERS.length())));
-    copy.setDestination(new ActiveMQQueue("ActiveMQ.DLQ"));
+    if (!failedIn.isEmpty()) copy.setOriginalDestination(new ActiveMQQueue(failedIn));
   }
 }

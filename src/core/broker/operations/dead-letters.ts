@@ -40,19 +40,25 @@ export const ALREADY_RECEIVED = 'its consumer had already received it';
 
 const [QUEUE, REASON, TIME] = ['dead-letter-queue', 'dead-letter-reason', 'dead-letter-time'] as const;
 
+const propertiesOf = ({ queue, why, at }: DeadLetter) => ({
+  [QUEUE]: queue,
+  [REASON]: why,
+  [TIME]: new Date(at).toISOString(),
+});
+
 /** Adds user properties that record which queue the message was in, and why and when it was removed. */
-export const asDeadLetter = (content: MessageContent, { queue, why, at }: DeadLetter): MessageContent => ({
+export const asDeadLetter = (content: MessageContent, letter: DeadLetter): MessageContent => ({
   ...content,
-  properties: withUserProperties(content.properties, {
-    [QUEUE]: queue,
-    [REASON]: why,
-    [TIME]: new Date(at).toISOString(),
-  }),
+  properties: withUserProperties(content.properties, propertiesOf(letter)),
 });
 
 /** The same for a named dead-letter queue. It has no expiry, because that queue may become an ordinary one again. */
 export const asNamedDeadLetter = (content: MessageContent, letter: DeadLetter): MessageContent => ({
-  ...asDeadLetter(content, letter),
+  ...content,
+  properties: withUserProperties(content.properties, {
+    ...propertiesOf(letter),
+    [REASON]: letter.why || undefined,
+  }),
   expiresAt: null,
   hasTrustedOrigin: true,
 });

@@ -18,6 +18,7 @@ import {
   type Op,
 } from '../../../core/broker/index.ts';
 import {
+  originalQueueOf,
   withOriginalTopic,
   withoutExpiry,
   withQueue,
@@ -74,6 +75,13 @@ export function leaving(
     return { content: stored, letter: null, origin };
   const { content, letter } = fromDeadLetter(stored);
   return { content: withoutExpiry(content), letter, origin };
+}
+
+/** Takes a message that ActiveMQ has made a dead letter for one of the queue that it names. Its cause is among its own properties. */
+export function withSentOrigin(moved: MovedMessage): MovedMessage {
+  const origin = originalQueueOf(moved.content);
+  if (origin === null) return moved;
+  return { content: withQueue(moved.content, origin), letter: { why: '', at: 0 }, origin };
 }
 
 /** Upper limit of the bytes that are added to a dead letter, without the name of its queue. */

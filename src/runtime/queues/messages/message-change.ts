@@ -8,15 +8,19 @@ import {
   leaving,
   sizeOf,
   stepsToRead,
+  withSentOrigin,
   type Obstacle,
   type TaskHost,
 } from './batch.ts';
 import type { MessageSearch } from './message-search.ts';
 import type { MessageTally } from './message-tally.ts';
 
-/** `to`: the name of a declared queue, or of its dead letters. `includesHeld`: also those that a consumer holds. */
+/** `to`: the name of a declared queue, or of its dead letters. `trustsOrigins`: see `withSentOrigin`. `includesHeld`: also those that a consumer holds. */
 export type ChangeAction = Readonly<
-  { type: 'move' | 'copy'; to: string } | { type: 'delete'; includesHeld?: true } | Return | SetAside
+  | { type: 'move' | 'copy'; to: string; trustsOrigins?: boolean | undefined }
+  | { type: 'delete'; includesHeld?: true }
+  | Return
+  | SetAside
 >;
 
 /** Moves each message of a named dead-letter queue to its own queue. */
@@ -132,7 +136,8 @@ export class MessageChange {
   #entryOf(queued: QueuedMessage): Chosen['entry'] {
     const [{ context }, action] = [this.#host, this.#action];
     if (action.type === 'delete' || action.type === 'setAside') return null;
-    const moved = leaving(context.broker, this.search.name, queued.message.content);
+    const left = leaving(context.broker, this.search.name, queued.message.content);
+    const moved = 'to' in action && action.trustsOrigins === true ? withSentOrigin(left) : left;
     const to = action.type === 'return' ? moved.origin : action.to;
     const mayEnter = (queue: string): boolean =>
       action.type !== 'return' || (context.broker.queues.get(queue) !== null && action.mayEnter(queue));
