@@ -127,7 +127,7 @@ describe.each(STORES)('the stores of %s', (release) => {
         await labeller.endAsync();
       }
       if (amqp !== null) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
-      if (openwire !== null) await expectXa(openwire[active]);
+      if (openwire !== null) await expectXa(pair, active, openwire[active]);
       if (stomp !== null) {
         expect(await readStomp(stomp[active])).toEqual(STOMP_GETS);
         const { output } = await pair.run('operator list --on', active);
