@@ -3,25 +3,31 @@
  * `deadLetterQueue`. A queue is such a one as long as the setting of any queue matches its name.
  */
 import { matchesPattern } from '../../base/index.ts';
-import type { DeclaredQueueView } from './declared-queues.ts';
 import { deadLetterQueueOf, isDeadLetterQueue, sourceQueueOf } from './operations/dead-letters.ts';
+import type { QueueOrigin, QueueTerms } from './operations/queue-terms.ts';
+
+type Queue = Readonly<{
+  terms?: QueueTerms | undefined;
+  origin: QueueOrigin;
+  queue: Readonly<{ length: number }>;
+}>;
 
 /** `origin`: only the dead letters of this queue are meant. */
-export type MessagePlace = Readonly<{ name: string; origin?: string }>;
+type MessagePlace = Readonly<{ name: string; origin?: string }>;
 
 export class DeadLetterQueues {
   /** Changes whenever the result of `isNamed` may change. */
   version = 0;
   /** The values of the setting, each with the number of queues that have it. */
   readonly #patterns = new Map<string, number>();
-  readonly #queueOf: (name: string) => DeclaredQueueView | null;
+  readonly #queueOf: (name: string) => Queue | null;
 
-  constructor(queueOf: (name: string) => DeclaredQueueView | null) {
+  constructor(queueOf: (name: string) => Queue | null) {
     this.#queueOf = queueOf;
   }
 
   /** Call this for each queue that comes or goes. */
-  count({ terms }: DeclaredQueueView, change: 1 | -1): void {
+  count({ terms }: Queue, change: 1 | -1): void {
     const pattern = terms?.deadLetterQueue;
     if (pattern === undefined) return;
     const before = this.#patterns.get(pattern) ?? 0;
