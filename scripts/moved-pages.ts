@@ -33,6 +33,8 @@ export const MOVED_PAGES: Readonly<Record<string, string>> = {
   'reference/access.md': 'clients/access.md',
   'reference/alerts.md': 'operate/alerts.md',
   'reference/amqp-forwards.md': 'features/queue-forwards.md',
+  'reference/export.md': 'operate/queues.md#format-of-an-export',
+  'reference/move.md': 'setup/from-activemq.md#the-mover-in-detail',
   'reference/status.md': 'operate/status.md',
   'reference/versions.md': 'operate/upgrade.md#what-stays-compatible',
   'setup/enterprise.md': 'setup/several-pairs.md#enterprise-servers',

@@ -1,4 +1,4 @@
-/** The comparison with ActiveMQ's own counts. Source: docs/reference/move.md. */
+/** The comparison with ActiveMQ's own counts. Source: docs/setup/from-activemq.md. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MoverEvents } from '../../src/cli/move/java-mover.ts';
 import { MoveRun } from '../../src/cli/move/move-run.ts';

@@ -1,4 +1,4 @@
-/** The file of `lockstep move`. Source: docs/reference/move.md. */
+/** The file of `lockstep move`. Source: docs/setup/from-activemq.md. */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

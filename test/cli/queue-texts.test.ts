@@ -1,4 +1,4 @@
-/** What the commands for queues, watches and retained messages ask and print. Source: docs/operate/messages.md. */
+/** What the commands for queues, watches and retained messages ask and print. Source: docs/operate/queues.md. */
 import { Readable } from 'node:stream';
 import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * Migrates from a real ActiveMQ to a pair, with the settings of docs/setup/from-shared-store.md. The programs
+ * Migrates from a real ActiveMQ to a pair, with the settings of docs/setup/from-other-brokers.md. The programs
  * that have not moved yet use STOMP, which reaches the same topics and queues as JMS.
  *
  * @module-tag long
@@ -19,7 +19,7 @@ import { freshPair } from '../support/processes/traffic.ts';
 import { freePort } from '../support/free-ports.ts';
 import { ManualPage } from '../support/manual-page.ts';
 
-const PAGE = new ManualPage('setup/from-shared-store.md');
+const PAGE = new ManualPage('setup/from-other-brokers.md');
 const STEPS = 'Migrate while both brokers are running';
 const QOS_1 = 'ActiveMQ.MQTT.QoS:1\n';
 const HOME = '/usr/share/activemq';

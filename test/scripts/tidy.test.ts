@@ -264,7 +264,7 @@ test('the rules of the protocol page are found by their bold names', async () =>
   ).toBe(names);
 });
 
-/** Returns a guarantees.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
+/** Returns a verification.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
 const proof = (...more: readonly string[]): Files => ({
   'docs/internals/verification.md': '`src/base/a.ts`\n',
   'test/PRIOR-ART.md': [

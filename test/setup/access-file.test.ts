@@ -1,4 +1,4 @@
-/** The file of users and rules, as people write it. Source: docs/setup/from-mosquitto.md. */
+/** The file of users and rules, as people write it. Source: docs/setup/from-other-brokers.md. */
 import { expect, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import { parseAccessFile, checkAccessLimits, checkMembers, unknownNames } from '../../src/setup/index.ts';

@@ -1,6 +1,6 @@
 /**
  * The quick and the long rounds of the exploration. They run in the built program, which is much faster than
- * the sources under vitest. Source: PROTOCOL.md §2, §3; docs/internals/guarantees.md.
+ * the sources under vitest. Source: PROTOCOL.md §2, §3; docs/internals/verification.md.
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../src/verify/explorer/index.ts';

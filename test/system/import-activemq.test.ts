@@ -1,5 +1,5 @@
 /**
- * A pair from `lockstep import activemq` behaves as the old broker did. Source: docs/reference/import-activemq.md.
+ * A pair from `lockstep import activemq` behaves as the old broker did. Source: docs/setup/from-activemq.md.
  *
  * @module-tag integration
  */

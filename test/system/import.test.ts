@@ -1,6 +1,6 @@
 /**
  * Creates a pair from Mosquitto's files with real passwords (mosquitto_passwd), two real servers, and
- * Mosquitto's own clients. Source: docs/setup/from-mosquitto.md.
+ * Mosquitto's own clients. Source: docs/setup/from-other-brokers.md.
  *
  * @module-tag integration
  */

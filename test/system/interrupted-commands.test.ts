@@ -1,5 +1,5 @@
 /**
- * A long command during a takeover, and at Ctrl-C. Source: docs/operate/queue-messages.md.
+ * A long command during a takeover, and at Ctrl-C. Source: docs/operate/queues.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Compares a real Mosquitto with the pair that `lockstep import` creates from its configuration: what each
- * client may do. Source: docs/setup/from-mosquitto.md, "Differences".
+ * client may do. Source: docs/setup/from-other-brokers.md, "Differences".
  *
  * @module-tag integration
  */

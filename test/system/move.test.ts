@@ -1,5 +1,5 @@
 /**
- * `lockstep move activemq` with interruptions, and with messages that can't move. Source: docs/reference/move.md.
+ * `lockstep move activemq` with interruptions, and with messages that can't move. Source: docs/setup/from-activemq.md.
  *
  * @module-tag integration
  */

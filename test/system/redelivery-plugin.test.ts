@@ -1,6 +1,6 @@
 /**
  * With ActiveMQ's redeliveryPlugin and its dead-letter strategies, generated programs see the same attempts and dead letters in
- * Debian's ActiveMQ and in the imported pair. Source: docs/reference/import-activemq.md.
+ * Debian's ActiveMQ and in the imported pair. Source: docs/setup/from-activemq.md.
  *
  * @module-tag integration
  */

@@ -1,6 +1,6 @@
 /**
  * Retained messages, watches and test messages with real servers: in the terminal, and in Chromium with hostile
- * payloads and through a failover. Source: docs/operate/messages.md.
+ * payloads and through a failover. Source: docs/operate/queues.md.
  *
  * @module-tag integration
  */

@@ -1,4 +1,4 @@
-/** The terminal and the web console follow a task in the same way. Source: docs/operate/queue-messages.md. */
+/** The terminal and the web console follow a task in the same way. Source: docs/operate/queues.md. */
 import { expect, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import { followCommand, followTask, isInDoubt } from '../../src/tasks/index.ts';

@@ -3,7 +3,7 @@ import { CodedError } from '../../base/index.ts';
 
 export const moveErrors = {
   LS_MOVE_FILE: (file: string, issues: readonly string[]) =>
-    `nothing was moved, because of ${file}: ${issues.join('; ')}. docs/reference/move.md shows its form`,
+    `nothing was moved, because of ${file}: ${issues.join('; ')}. docs/setup/from-activemq.md shows its form`,
   LS_MOVE_JAVA: (why: string) =>
     `${why}. The mover needs Java 11 or later with its compiler, and the jars of ActiveMQ. On Debian, install default-jre-headless and libactivemq-java. Elsewhere, set JAVA_HOME and add --activemq-home`,
   LS_MOVE_STOPPED: (why: string) => `the move has stopped: ${why}`,
@@ -42,7 +42,7 @@ const OBSTACLES: Readonly<Record<string, (detail: string) => string>> = {
     `ActiveMQ does not show ${count} of its messages, because they have waited for longer than their time to live. Run the command again when they are due`,
   unlisted: (detail) => detail,
   uncounted: () =>
-    'ActiveMQ shows them only over JMX, or with its statistics plugin to a user who may write to ActiveMQ.Statistics.>. Add the section jmx to the file (docs/reference/move.md#counts)',
+    'ActiveMQ shows them only over JMX, or with its statistics plugin to a user who may write to ActiveMQ.Statistics.>. Add the section jmx to the file (docs/setup/from-activemq.md#counts)',
   jmx: (detail) => `JMX failed at ${detail}. Check the section jmx in the file`,
 };
 

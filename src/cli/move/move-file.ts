@@ -1,4 +1,4 @@
-/** Reads the file that names both brokers, their logins, and what to move. Source: docs/reference/move.md. */
+/** Reads the file that names both brokers, their logins, and what to move. Source: docs/setup/from-activemq.md. */
 import { dirname, resolve } from 'node:path';
 import * as z from 'zod';
 import { errorText } from '../../base/index.ts';

@@ -1,4 +1,4 @@
-/** The command `move`: takes the messages of a running ActiveMQ over, or gives them back. Source: docs/reference/move.md. */
+/** The command `move`: takes the messages of a running ActiveMQ over, or gives them back. Source: docs/setup/from-activemq.md. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { countWithNoun, type ServerName } from '../../base/index.ts';
 import { serversOf } from '../access/servers.ts';

@@ -1,7 +1,7 @@
 /**
  * Estimates how long clients wait in a failover, for each kind of failure, from the timeouts in the profile and
  * the speed of the share. These are not upper limits. Source: PROTOCOL.md §2 Write (a claim syncs four times), §4;
- * docs/internals/guarantees.md has measurements.
+ * docs/reference/performance.md has measurements.
  */
 import { reliefWait, type PairOptions } from '../pair/index.ts';
 import type { ShareKind } from './mount.ts';

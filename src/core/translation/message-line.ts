@@ -1,4 +1,4 @@
-/** Converts between a message and its line in an export, which is one JSON object. Source: docs/reference/export.md. */
+/** Converts between a message and its line in an export, which is one JSON object. Source: docs/operate/queues.md. */
 import { isMqttText, isUtf8, LIMITS } from '../../base/index.ts';
 import { AmqpViolation } from '../amqp/index.ts';
 import {

@@ -1,6 +1,6 @@
 /**
  * Converts between AMQP values and JSON that keeps their types: `{"int": 3}`. Strings, booleans and null stand for
- * themselves. Source: docs/reference/export.md.
+ * themselves. Source: docs/operate/queues.md.
  */
 import { visibleText } from '../../base/index.ts';
 import {

@@ -1,6 +1,6 @@
 /**
  * Starts the file of `lockstep move` with what the configuration says, and reports what the move will need while there is
- * still time to provide it. Source: docs/reference/move.md.
+ * still time to provide it. Source: docs/setup/from-activemq.md.
  */
 import { stringify } from 'yaml';
 import { ACTIVEMQ_ADMIN_PREFIX, ACTIVEMQ_FAMILY_PREFIX } from '../../base/index.ts';
@@ -12,7 +12,7 @@ import type { Element } from './element.ts';
 
 const RECEIPTS = 'lockstep.move';
 const ANYONE = 'any user';
-const HEAD = `# For lockstep move activemq. Add both URLs and logins: docs/reference/move.md#the-file
+const HEAD = `# For lockstep move activemq. Add both URLs and logins: docs/setup/from-activemq.md#the-file
 activemq: { url: '' }
 lockstep: { url: '' }
 `;
@@ -35,7 +35,7 @@ export function importMoveNeeds(
   if (!hasJmx && !broker.descendants().some(({ name }) => name === 'statisticsBrokerPlugin'))
     broker.remark(
       'differs',
-      "without JMX, lockstep move can't compare its counts with ActiveMQ's, and needs --unchecked (docs/reference/move.md#without-counts)",
+      "without JMX, lockstep move can't compare its counts with ActiveMQ's, and needs --unchecked (docs/setup/from-activemq.md#counts)",
     );
   const isGuarded = context.plugins('authorizationPlugin').length > 0;
   const receipts = isGuarded ? reportPermissions(context, rules, hasJmx) : RECEIPTS;

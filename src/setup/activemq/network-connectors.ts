@@ -1,6 +1,6 @@
 /**
  * Converts the static queues of network connectors to forwards. These speak AMQP, and only the operator knows whether the
- * other broker does, so they are off. Source: docs/reference/import-activemq.md.
+ * other broker does, so they are off. Source: docs/setup/from-activemq.md.
  */
 import { profileOptions } from '../../profile/index.ts';
 import { freeName } from '../imported.ts';

@@ -1,4 +1,4 @@
-/** A message is the same after an export and import. Source: docs/reference/export.md. */
+/** A message is the same after an export and import. Source: docs/operate/queues.md. */
 import { expect, test } from 'vitest';
 import { messageFacts } from '../../../src/base/index.ts';
 import { encodeMessageProperties, type MessageContent } from '../../../src/core/broker/index.ts';

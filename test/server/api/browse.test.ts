@@ -1,4 +1,4 @@
-/** Operators see queued messages without consuming them, at a cost that does not grow. Source: docs/operate/messages.md. */
+/** Operators see queued messages without consuming them, at a cost that does not grow. Source: docs/operate/queues.md. */
 import { expect, test } from 'vitest';
 import type { BodyOf } from '../../../src/cli/target-options.ts';
 import { NO_PROPERTIES, PAGING, withUserProperties } from '../../../src/core/broker/index.ts';

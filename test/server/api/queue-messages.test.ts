@@ -1,4 +1,4 @@
-/** Operators find, move, copy, delete, export and import messages in a simulated pair. Source: docs/operate/queue-messages.md. */
+/** Operators find, move, copy, delete, export and import messages in a simulated pair. Source: docs/operate/queues.md. */
 import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';

@@ -1,4 +1,4 @@
-/** How operators browse and delete retained messages, watch filters and publish. Source: docs/operate/messages.md. */
+/** How operators browse and delete retained messages, watch filters and publish. Source: docs/operate/queues.md. */
 import { describe, expect, test } from 'vitest';
 import { runToCompletion } from '../../../src/base/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';

@@ -1,4 +1,4 @@
-/** What ActiveMQ's logins and authorization entries become. Source: docs/reference/import-activemq.md. */
+/** What ActiveMQ's logins and authorization entries become. Source: docs/setup/from-activemq.md. */
 import { expect, test } from 'vitest';
 import { accessText, parseAccessFile } from '../../../src/setup/index.ts';
 import {

@@ -1,4 +1,4 @@
-/** ActiveMQ's files as people save them, and their placeholders. Source: docs/reference/import-activemq.md. */
+/** ActiveMQ's files as people save them, and their placeholders. Source: docs/setup/from-activemq.md. */
 import { expect, test } from 'vitest';
 import { brokerXml, connectorsXml, PROPERTIES_MODULE } from '../../support/activemq-conf.ts';
 import { importedFiles } from './imported.ts';

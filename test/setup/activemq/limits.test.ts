@@ -1,4 +1,4 @@
-/** The import raises or reports each limit that ActiveMQ does not have. Source: docs/reference/import-activemq.md. */
+/** The import raises or reports each limit that ActiveMQ does not have. Source: docs/setup/from-activemq.md. */
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../src/base/index.ts';
 import { RAISED_LIMITS, REPORTED_LIMITS } from '../../../src/setup/activemq/limits.ts';

@@ -1,4 +1,4 @@
-/** What ActiveMQ's connectors, destinations and policies become. Source: docs/reference/import-activemq.md. */
+/** What ActiveMQ's connectors, destinations and policies become. Source: docs/setup/from-activemq.md. */
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { refusedKeys } from '../../../src/setup/profile-values.ts';

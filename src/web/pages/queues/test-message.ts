@@ -1,4 +1,4 @@
-/** Reads the headers and properties of a test message, as a user types them. Source: docs/reference/export.md. */
+/** Reads the headers and properties of a test message, as a user types them. Source: docs/operate/queues.md. */
 
 export const HEADER_LABELS = {
   correlationId: 'JMSCorrelationID',
