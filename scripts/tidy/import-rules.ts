@@ -63,9 +63,10 @@ const AREAS: Readonly<Record<string, Area>> = {
   rescue: { may: ['base', 'core', 'ports', 'io'] },
   client: { may: ['base', 'core/mqtt'] },
   tasks: { may: [], packages: NONE },
+  manual: { may: [], packages: { marked: ['page'], minisearch: ['search'] } },
   drill: { may: ['base', 'client'] },
   server: { may: ['base', 'core', 'ports', 'runtime', 'io', 'profile', 'admin', 'rescue', 'features'] },
-  web: { may: ['base', 'core/events', 'core/verdict', 'admin', 'server', 'tasks'] },
+  web: { may: ['base', 'core/events', 'core/verdict', 'admin', 'server', 'tasks', 'manual'] },
   cli: {
     may: [
       ...[
@@ -88,7 +89,19 @@ const AREAS: Readonly<Record<string, Area>> = {
         'io/system',
         'io/witness',
       ],
-      ...['profile', 'setup', 'admin', 'client', 'drill', 'tasks', 'rescue', 'server', 'features', 'verify'],
+      ...[
+        'profile',
+        'setup',
+        'admin',
+        'client',
+        'drill',
+        'tasks',
+        'manual',
+        'rescue',
+        'server',
+        'features',
+        'verify',
+      ],
     ],
   },
   'verify/simulator': { may: ['base', 'core', 'ports', 'runtime', 'features/forwards'], packages: NONE },

@@ -11,7 +11,7 @@ const LINK = /\]\((?![a-z]+:)([^)\s#]*)(?:#([^)\s]*))?(?: "[^"]*")?\)/g;
 const MENTION =
   /(?:"(?<before>[A-Z][^"\n]*)" in )?(?<page>\bdocs\/[\w/-]+\.md|\b[A-Z][A-Z-]+\.md)(?:#(?<anchor>[\w-]+)|(?:, | \()"(?<after>[^"\n]+)")?/g;
 /** These files name pages that don't exist, as examples. */
-const WITH_EXAMPLES = ['scripts/tidy/links.ts', 'test/scripts/tidy.test.ts'];
+const WITH_EXAMPLES = ['scripts/tidy/links.ts', 'test/cli/help.test.ts', 'test/scripts/tidy.test.ts'];
 
 export function brokenLinks(project: Project): Finding[] {
   const below = (directory: string, ending: string): string[] =>

@@ -14,7 +14,7 @@ export const PAIR_COMMANDS = [
   'serve|server|service|status|stop|sub|switchover|tails|token|transaction|trigger|user|wait|watch|web|witness file',
 ].join('|');
 /** Text in the quotes of a shell or of JSON is data, for example a payload. */
-const QUOTED = String.raw`(?<![\w\\])(?:'[^'\n]*(?:'\\''[^'\n]*)*'|"[^"\\\n]*(?:\\.[^"\\\n]*)*")`;
+export const QUOTED = String.raw`(?<![\w\\])(?:'[^'\n]*(?:'\\''[^'\n]*)*'|"[^"\\\n]*(?:\\.[^"\\\n]*)*")`;
 const UNIT = String.raw`\b(systemctl [a-z-]+(?: --now)?|journalctl -u) lockstep(?![\w@-]|\.\w)`;
 const NAMES_ITS_PAIR = String.raw`(?: \S+){0,4} --(?:profile|pair)\b`;
 const COMMAND = String.raw`(?<![\w/.-])(lockstep) (?=(?:${PAIR_COMMANDS})(?![\w-])(?!${NAMES_ITS_PAIR}))`;

@@ -109,12 +109,16 @@ const HINTS = new Map([
   ['version', 'Use lockstep --version.'],
 ]);
 
+const isCommand = (word: string): boolean =>
+  word === 'help' || Object.values(GROUPS).some((loaders) => Object.hasOwn(loaders, word));
+
 /** `commandName`: the first word of the command line. Only the code that it needs is loaded. */
 export async function createProgram(commandName = ''): Promise<Command> {
   const program = new Command('lockstep')
     .description(
       'Run and manage a broker for MQTT, AMQP 1.0, OpenWire and STOMP on two servers. The standby takes over if the active server fails.\n\n' +
-        'Run lockstep without a command to see whether the pair is protected, and what to do.',
+        'Run lockstep without a command to see whether the pair is protected, and what to do.\n\n' +
+        'The manual is included: lockstep help manual lists its pages. If no server is active, read lockstep help emergency.',
     )
     .version(version)
     .configureHelp(HELP_STYLE)
@@ -127,14 +131,25 @@ export async function createProgram(commandName = ''): Promise<Command> {
     .showHelpAfterError(HINTS.get(commandName) ?? false);
   if (commandName === '--version' || commandName === '-V') return program;
   // The help page, and the suggestions for an unknown command, need all commands.
-  const isKnown = Object.values(GROUPS).some((loaders) => Object.hasOwn(loaders, commandName));
+  const isKnown = isCommand(commandName);
   for (const [heading, loaders] of Object.entries(GROUPS)) {
     const wanted = Object.entries(loaders).filter(([name]) => !isKnown || name === commandName);
     program.commandsGroup(heading);
     for (const add of await Promise.all(wanted.map(([, load]) => load()))) add(program);
   }
+  program
+    .commandsGroup('Help:')
+    .command('help')
+    .description('explain a command, subject, error code or profile key, or search the manual')
+    .argument('[words...]', 'what to explain or search for; "manual" lists all pages')
+    .allowUnknownOption()
+    .action(async (words: readonly string[]) => {
+      const [first = ''] = words;
+      const commands = first === '' || isCommand(first) ? await createProgram(first) : program;
+      await (await import('./help/help.ts')).showHelp(commands, words);
+    });
   addCommonParts(program, []);
-  return program.commandsGroup('Help:').helpCommand('help [command]', 'show the options of a command');
+  return program;
 }
 
 /** Gives the commands below this one the login flags and their example. */

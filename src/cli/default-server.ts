@@ -128,6 +128,9 @@ export function isForMember(typed: readonly string[], own: string | undefined): 
   const onValue = on === -1 ? null : args[on]?.slice('--on='.length) || args[on + 1];
   if (onValue !== null) return onValue === 'member';
   const [command = '', server] = args;
+  // A member has the help of its own commands, and the same manual.
+  if (command === 'help' && server !== undefined && ![...MEMBER_COMMANDS, 'service'].includes(server))
+    return false;
   if (MEMBER_COMMANDS.includes(command) && server === 'member') return true;
   return (
     own === 'member' &&

@@ -6,6 +6,10 @@ import { exitCode } from './exit-codes.ts';
 export const cliErrors = {
   LS_CLI_SETTING: (found: string) =>
     `can't read the setting ${found}; use key=value, for example mqtt.qosMax=1`,
+  LS_CLI_HELP: (query: string) =>
+    `no command and nothing in the manual matches ${JSON.stringify(query)}. Try fewer words. \`lockstep help manual\` lists all pages`,
+  LS_CLI_MANUAL: (why: string) =>
+    `the manual of this installation can't be read: ${why}. Install the package again`,
   LS_CLI_SERVER: (found: string) => `there is no server ${found}; use primary or secondary`,
   LS_CLI_WHICH: (command: string, hidden: string | null, isFirstMissing: boolean) =>
     hidden !== null

@@ -27,11 +27,13 @@ export function Header(): JSX.Element {
         <strong>{pair?.name ?? initialPairName()}</strong>
         {currentUser.value === null ? null : (
           <nav aria-label="Pages">
-            {WEB_PAGES.filter(({ name }) => hasRole || name === 'queues').map(({ name, title }) => (
-              <a key={name} href={`#${name}`} aria-current={name === page ? 'page' : undefined}>
-                {title}
-              </a>
-            ))}
+            {WEB_PAGES.filter(({ name }) => hasRole || name === 'queues' || name === 'manual').map(
+              ({ name, title }) => (
+                <a key={name} href={`#${name}`} aria-current={name === page ? 'page' : undefined}>
+                  {title}
+                </a>
+              ),
+            )}
           </nav>
         )}
         {pair === null || page === 'now' || !hasRole ? null : (

@@ -10,6 +10,7 @@ export const WEB_PAGES = [
   { name: 'history', title: 'History' },
   { name: 'settings', title: 'Settings' },
   { name: 'access', title: 'Access' },
+  { name: 'manual', title: 'Manual' },
 ] as const;
 
 export type PageName = (typeof WEB_PAGES)[number]['name'];

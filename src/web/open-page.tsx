@@ -22,7 +22,8 @@ function loadOtherPages(): void {
 }
 
 export function OpenPage(): JSX.Element {
-  const wanted = currentUser.value?.role === 'none' ? 'queues' : route.value.split('/')[0];
+  const [first] = route.value.split('/');
+  const wanted = currentUser.value?.role === 'none' && first !== 'manual' ? 'queues' : first;
   const name = WEB_PAGES.find((page) => page.name === wanted)?.name ?? 'now';
   const areOthersWanted = name !== 'now' || isFirstPageComplete.value;
   useEffect(() => {

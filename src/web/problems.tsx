@@ -99,7 +99,10 @@ export function ProblemsCard({ problems, more }: Omit<OpenProblems, 'flow'>): JS
             </div>
             <div>
               <p>{problem.text}</p>
-              <p class="soft">{withInstanceHint(problem.todo)}</p>
+              <p class="soft">
+                {withInstanceHint(problem.todo)}{' '}
+                <a href={`#manual/problem/${problem.area}/${problem.causes?.[0] ?? ''}`}>Read more</a>
+              </p>
             </div>
             <Action problem={problem} />
           </li>

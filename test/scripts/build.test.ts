@@ -46,6 +46,8 @@ test('a command loads only the code that it uses', () => {
   expect(loadedWith('run-command', 'serve', 'serve-process')).not.toMatch(
     /node_modules\/(ldapts|nodemailer|pg|mysql2)\/|src\/verify/,
   );
+  expect(loadedWith('run-command', 'help')).toMatch(/node_modules\/marked\/[^]*node_modules\/minisearch\//);
+  expect(loadedWith('run-command', 'serve', 'serve-process')).not.toMatch(/marked\/|minisearch|src\/manual/);
 });
 
 test('a stack trace names the function and its source file', () => {
@@ -133,7 +135,9 @@ test('after a change of Node, a server says how to rebuild the add-on', async ()
   const server = pair.start('primary');
   expect(await server.ended).toBe(1);
   expect(server.lines).toEqual([
-    expect.stringMatching(/another version of Node than this one \(\d.*npm rebuild fs-ext \[LS_CLI_ADDON\]$/),
+    expect.stringMatching(
+      /another version of Node than this one \(\d.*npm rebuild fs-ext .*\[LS_CLI_ADDON\]$/,
+    ),
   ]);
 });
 

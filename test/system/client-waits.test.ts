@@ -49,7 +49,7 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
   await page.getByText(sentence).waitFor();
   await page.getByRole('link', { name: 'slow clients' }).click();
   await page.getByRole('heading', { name: '2 of 3' }).waitFor();
-  await page.getByText('docs/clients/devices.md').waitFor();
+  await page.getByText('lockstep help clients/devices').waitFor();
   expect(await page.getByRole('cell', { name: '60 to 120 s' }).count()).toBe(2);
   await picture(page, 'slow-clients');
   await page.getByRole('combobox', { name: 'Filter' }).selectOption('all clients');

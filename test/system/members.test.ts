@@ -192,7 +192,7 @@ test.each(DATABASE_KINDS)(
     expect(second).toMatchObject({
       code: 4,
       output: expect.stringMatching(
-        /m1\/member is in use by process \d+\..*different store\.path for this one \[LS_STORE_BUSY\]/,
+        /m1\/member is in use by process \d+\..*different store\.path for this one .*\[LS_STORE_BUSY\]/,
       ),
     });
     const since = Date.now();
@@ -208,7 +208,7 @@ test('a token in a file with more lines: one sentence says so, and the member is
   const { code, output } = await members.run('m1', 'serve');
   expect(code, output).toBe(3);
   expect(output).toMatch(
-    /registry\.passwordFile: \S+ has several lines\. It must contain only the password \[LS_PROFILE_FILE\]/,
+    /registry\.passwordFile: \S+ has several lines\. It must contain only the password .*\[LS_PROFILE_FILE\]/,
   );
   expect(output.trim().split('\n')).toHaveLength(1);
 });

@@ -39,7 +39,7 @@ test('without the scripts of packages: one sentence says what is missing', { tag
   expect(await pair.ended).toBe(1);
   const told = pair.lines.filter((line) => !line.startsWith('pair '));
   expect(told).toHaveLength(2);
-  for (const line of told) expect(line).toMatch(/npm rebuild fs-ext \[LS_CLI_ADDON\]$/);
+  for (const line of told) expect(line).toMatch(/npm rebuild fs-ext .*\[LS_CLI_ADDON\]$/);
 });
 
 test.runIf(process.getuid?.() === 0)(

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
 import { axeViolations } from '../support/browser/axe.ts';
 import { button, card, isTooWide, link } from '../support/browser/locators.ts';
-import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
+import { closeBrowser, pageAddress, picture, signedIn } from '../support/browser/pages.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { PairUnderTest, shippedTimeouts } from '../support/processes/pair.ts';
 
@@ -119,11 +119,34 @@ test.each([
   const page = await signedIn(pair, 'primary', { width, height: 800 });
   await page.getByRole('heading', { name: 'STUCK' }).waitFor();
   await page.getByRole('heading', { name: 'PROTECTED' }).waitFor();
-  const actions = card(page, '4 open problems').getByRole('link');
+  const actions = card(page, '4 open problems').getByRole('link', { name: /^Open/ });
   await picture(page, name);
   const { y = Infinity, height = 0 } = (await actions.nth(visible - 1).boundingBox()) ?? {};
   expect(y + height).toBeLessThan(800);
   expect([await isTooWide(page), await axeViolations(page)]).toEqual([false, []]);
+});
+
+test('a problem links to its page of the manual, which is loaded only then; a search stays text', async () => {
+  expect((await fetch(`${pageAddress(pair, 'primary')}manual.json`)).status).toBe(401);
+  const page = await signedIn(pair, 'primary');
+  const link = page.getByRole('link', { name: 'Read more' }).first();
+  await link.waitFor();
+  const loaded = await page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name));
+  expect(loaded.join()).not.toContain('manual');
+  await link.click();
+  await page.getByRole('heading', { name: 'Why a queue is not moving' }).waitFor();
+  const search = page.getByRole('searchbox');
+  await search.fill('<img src=x>');
+  await page.getByRole('heading', { name: '<img src=x>' }).waitFor();
+  expect(await page.locator('img').count()).toBe(0);
+  await search.fill('LS_LOCK_LOST');
+  await page.getByRole('link', { name: 'LS_LOCK_LOST', exact: true }).click();
+  await page.getByRole('cell', { name: 'The server has lost the lock' }).waitFor();
+  await search.fill('restore a backup');
+  await page.getByRole('link', { name: /^Emergency.*Restore a backup/ }).click();
+  const heading = page.getByRole('heading', { name: 'Restore a backup', exact: true });
+  await expect.poll(async () => (await heading.boundingBox())?.y).toBeLessThan(900);
+  expect(await axeViolations(page)).toEqual([]);
 });
 
 test('the console adds an alert, and sends and finds a message with a property', async () => {

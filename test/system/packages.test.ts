@@ -56,6 +56,7 @@ for (const { hasFaults, tags } of FORMS)
       expect((await machine.run('which cc gcc g++ make python3 node npm')).output).toBe('');
       expect(await install('1.0.0')).toContain('nothing was started');
       expect(await machine.runOrThrow('lockstep --version')).toBe('1.0.0\n');
+      expect(await machine.runOrThrow('lockstep help emergency')).toContain('Restore a backup');
       expect((await machine.run('systemctl is-active lockstep; systemctl is-enabled lockstep')).output).toBe(
         'inactive\ndisabled\n',
       );

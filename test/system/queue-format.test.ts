@@ -54,11 +54,11 @@ test(
     );
     expect(await create()).toEqual({
       code: 5,
-      output: expect.stringMatching(/release 0\.3\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
+      output: expect.stringMatching(/release 0\.3\.0.* Upgrade it .*\[LS_QUEUE_RELEASES\]$/),
     });
     expect(await pair.run('switchover', 'primary')).toMatchObject({ code: 0 });
     expect(await pair.waitUntilProtected()).toMatchObject({ active: 'secondary' });
-    expect((await create()).output).toMatch(/older release .* upgrade that server \[LS_ADMIN_OLD\]$/);
+    expect((await create()).output).toMatch(/older release .* upgrade that server .*\[LS_ADMIN_OLD\]$/);
 
     // With the listener, the pair would take format 4 as soon as the secondary is upgraded.
     pair.server('primary').kill('SIGTERM');

@@ -68,7 +68,7 @@ test('grants and previews hold on every port, and the audit trail survives a kil
   await page.getByRole('button', { name: 'Return all' }).click();
   await page.getByRole('button', { name: 'Return 1 message' }).click();
   await page.getByText(/1 message.* returned/).waitFor();
-  expect(await page.getByRole('navigation').textContent()).toBe('Queues');
+  expect(await page.getByRole('navigation').textContent()).toBe('QueuesManual');
 
   const { task } = JSON.parse(
     await ask(web, '/queue-messages', desk, { type: 'delete', name: 'ORDERS.IN', all: true }),

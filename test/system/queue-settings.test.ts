@@ -72,7 +72,7 @@ test(
     const { pair, fileOf, apply, formats, upgrade } = await mixedPair(released);
     const refusal = {
       code: 5,
-      output: expect.stringMatching(/release 0\.4\.0.* Upgrade it \[LS_QUEUE_RELEASES\]$/),
+      output: expect.stringMatching(/release 0\.4\.0.* Upgrade it .*\[LS_QUEUE_RELEASES\]$/),
     };
     expect(await queue(pair, 'create', 'labels', '--when-expired', 'deadLetter', '--yes')).toMatchObject({
       code: 0,

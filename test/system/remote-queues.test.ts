@@ -76,7 +76,7 @@ test(
     expect(await queue('list --user ann --password-file wrong --ca-file ca.crt')).toMatch(
       /^5: .*the login failed/,
     );
-    expect(await queue(`list ${ANN}`)).toMatch(/^5: .*--fingerprint \[LS_ADMIN_UNTRUSTED/);
+    expect(await queue(`list ${ANN}`)).toMatch(/^5: .*--fingerprint .*\[LS_ADMIN_UNTRUSTED/);
     expect(await queue('list')).toMatch(/^2: .*needs --user or --token-file/);
   },
 );

@@ -40,7 +40,7 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
     `Profile: ${clone.profile('primary')}`,
     `Store: ${clone.path}/run/haprofile1/primary/store`,
   ]);
-  expect([...primary.lines, await clone.lockstep('')].join('\n')).not.toMatch(/WARN|EMERGENCY/);
+  expect([...primary.lines, await clone.lockstep('')].join('\n')).not.toMatch(/WARN|help emergency/);
 
   const secondary = clone.start('scripts/server.sh secondary');
   await primary.line(/Primary Server switched to ACTIVE \(/);

@@ -1,6 +1,7 @@
 /** The arguments in the example of each command's help. A command that is not listed needs none. */
 
 export const EXAMPLES: Readonly<Record<string, string>> = {
+  help: 'emergency',
   status: '--short',
   problems: '--nagios',
   web: '--on secondary',

@@ -82,7 +82,7 @@ export function summaryScreen({
       : []),
     ...wrapLines(`Do now: ${advice.todo}`),
     ...((word === 'DOWN' && !isFirstStart(pair)) || word === 'NO ANSWER'
-      ? ['If that does not help, see docs/EMERGENCY.md.']
+      ? wrapLines('If that does not help, see docs/EMERGENCY.md.')
       : []),
   ].join('\n');
 }

@@ -3,8 +3,8 @@ import { withLocalHints } from '../../io/system/index.ts';
 import { platform } from '../../io/platform/index.ts';
 
 export const WIDTH = 80;
-/** A word. A `salvage` command with an ID counts as one, because operators copy it. */
-const WORD = /lockstep (?:[^ ]+ ){3,5}m[0-9a-f]{7}\b[^ ]*|[^ ]+/g;
+/** A word. A `salvage` command with an ID counts as one, and so does `help`, because operators copy them. */
+const WORD = /\(?lockstep help [^ ]+|lockstep (?:[^ ]+ ){3,5}m[0-9a-f]{7}\b[^ ]*|[^ ]+/g;
 /** On Windows, so does every command that fits into a line, with the rest of its clause. */
 const COMMAND = /(?<![^ ])(lockstep (?:"[^"]*"|[^"])+?(?:[.,;](?= )|$))/;
 

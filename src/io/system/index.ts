@@ -13,3 +13,4 @@ export { extendSystemdTimeout } from './systemd-timeout.ts';
 export { isWarmUpEnabled } from './warm-up.ts';
 export { waitWhileMissing } from './resource-wait.ts';
 export { memoryLimit } from './memory-limit.ts';
+export { readManual } from './manual-files.ts';

@@ -3,7 +3,7 @@
  * mean the first pair, so everything that such a process starts or suggests must name its pair. Source:
  * docs/setup/several-pairs.md.
  */
-import { addInstanceToHints } from '../../base/index.ts';
+import { addInstanceToHints, addManualHints } from '../../base/index.ts';
 import { platform } from '../platform/index.ts';
 
 /** The variable with the name of a further pair. Trigger scripts already get `LOCKSTEP_PAIR`, for any pair. */
@@ -18,6 +18,6 @@ export function instanceVariables(): Readonly<Record<string, string>> {
   return name === undefined ? {} : { [INSTANCE_VARIABLE]: name };
 }
 
-/** Makes the commands in a text fit the pair of this process and the shells of this machine. */
+/** Makes the commands and pages in a text fit the pair of this process and the shells of this machine. */
 export const withLocalHints = (text: string): string =>
-  platform.translateHints(addInstanceToHints(ownInstance(), text));
+  platform.translateHints(addInstanceToHints(ownInstance(), addManualHints(text)));

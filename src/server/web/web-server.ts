@@ -30,6 +30,7 @@ import { peerAdminClient } from '../peer-client.ts';
 import { isSharedAddress, otherPageOf, policySourceOf } from '../web-addresses.ts';
 import { hasProxyEndedTls, ReverseProxies } from './reverse-proxies.ts';
 import { loadStaticFiles, type StaticFiles } from './static-files.ts';
+import { ManualPages } from './manual-pages.ts';
 import { proxyRoutes } from './proxy.ts';
 import type { WebSession } from './web-sessions.ts';
 
@@ -113,6 +114,7 @@ export class WebServer {
   readonly proxies: ReverseProxies;
   readonly #server: WebServerDeps;
   readonly #files: StaticFiles;
+  readonly #manual = new ManualPages();
   /** Where the page may send its requests. */
   readonly #connectSources: string;
 
@@ -155,6 +157,7 @@ export class WebServer {
     if (method === 'POST' && path === '/sign-in') return this.#signIn(request, response);
     if (method !== 'GET') return false;
     if (path === '/watch') this.#endWithSession(request, response);
+    if (path === '/manual.json') return this.#sendManual(request, response);
     if (this.#files.serve(path, request, response)) return true;
     return path === '/' ? this.#page(request, response) : false;
   }
@@ -165,6 +168,11 @@ export class WebServer {
       if (this.#server.webSessions.isReady && this.authenticate(request) === null) response.destroy();
     }, SESSION_CHECK_MS);
     response.once('close', () => clearInterval(timer));
+  }
+
+  /** Without a session, the request is refused like any other. */
+  async #sendManual(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    return (await this.authenticate(request)) !== null && this.#manual.send(request, response);
   }
 
   async #page(request: IncomingMessage, response: ServerResponse): Promise<boolean> {

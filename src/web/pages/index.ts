@@ -6,6 +6,7 @@ import { AlertsPage } from './alerts.tsx';
 import { ClientsPage } from './clients.tsx';
 import { ForwardsPage } from './forwards.tsx';
 import { HistoryPage } from './history.tsx';
+import { ManualPage } from './manual.tsx';
 import { QueuesPage } from './queues.tsx';
 import { ServicesPage } from './services.tsx';
 import { SettingsPage } from './settings.tsx';
@@ -21,6 +22,7 @@ export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.El
   history: HistoryPage,
   settings: SettingsPage,
   access: AccessPage,
+  manual: ManualPage,
 };
 
 export { pollStates } from './poll-states.ts';

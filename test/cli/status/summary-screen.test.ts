@@ -129,7 +129,7 @@ Last 24 hours
   02:37  ALONE, previously PROTECTED: the secondary is not responding
 Do now: This is not urgent. Start the secondary if it is stopped, or check its
 network. It then catches up automatically. If its machine is lost, see
-docs/operate/replace.md.`);
+lockstep help operate/replace.`);
 });
 
 const hanging = healthResult('share', { why: 'the share does not answer', remedy: 'repair the file server' });
@@ -195,7 +195,7 @@ test.each(PAIRS)('%s: %s, with a reason and a next step, in 80 columns', (_, wor
   const lines = screen(pair).split('\n');
   expect(lines[0]).toMatch(new RegExp(`^${word} `));
   expect(lines.join('\n')).toMatch(/\nDo now: /);
-  expect(lines.join('\n').includes('docs/EMERGENCY.md')).toBe(word === 'DOWN' || word === 'NO ANSWER');
+  expect(lines.join('\n').includes('lockstep help emergency')).toBe(word === 'DOWN' || word === 'NO ANSWER');
   for (const line of lines) expect(line.length, line).toBeLessThanOrEqual(80);
   const nagios = nagiosLine(pair);
   expect(nagios.code).toBe(code);

@@ -1,0 +1,164 @@
+/**
+ * Turns the manual into elements, never into HTML text. It imports no code of the console, not even Preact: the build
+ * would make another file of what both share, and the first page would have to load it.
+ */
+import type { ComponentChildren, h as createElement, VNode } from 'preact';
+import {
+  Manual,
+  ManualSearch,
+  type MarkedToken,
+  type Page,
+  type Token,
+  type Tokens,
+  placeText,
+} from '../../manual/index.ts';
+import { PROBLEM_PAGES } from './problem-pages.ts';
+
+const HITS_MAX = 20;
+const TAGS: Readonly<Record<string, string>> = {
+  paragraph: 'p',
+  strong: 'strong',
+  em: 'em',
+  blockquote: 'blockquote',
+  list_item: 'li',
+};
+
+const addressOf = (name: string): string => `#manual/${name.replace('#', '~')}`;
+
+/** A problem links to `problem/AREA/CAUSE`, so that the first page does not need the table of their pages. */
+function nameIn(route: string): string {
+  const [kind, area = '', cause = ''] = route.split('/');
+  const page = kind === 'problem' ? (PROBLEM_PAGES[cause] ?? PROBLEM_PAGES[area]) : undefined;
+  return page ?? (route.replace('~', '#').replaceAll('%20', ' ') || 'manual');
+}
+
+export class ManualView {
+  readonly #h: typeof createElement;
+  readonly #manual: Manual;
+  #search: ManualSearch | null = null;
+
+  constructor(h: typeof createElement, files: Readonly<Record<string, string>>) {
+    this.#h = h;
+    this.#manual = new Manual(files);
+  }
+
+  /** `route`: a name as for `lockstep help`, with `~` before a heading. `endSearch`: called when a result is opened. */
+  render(route: string, query: string, endSearch: () => void): ComponentChildren {
+    const content =
+      query.trim() === '' ? this.#named(nameIn(route), endSearch) : this.#results(query, endSearch);
+    return this.#element('article', { class: 'sheet manual' }, content);
+  }
+
+  scrollTo(route: string): void {
+    const heading = document.getElementById(
+      `manual-${this.#manual.placesNamed(nameIn(route))[0]?.anchor ?? ''}`,
+    );
+    if (heading === null) scrollTo(0, 0);
+    else heading.scrollIntoView();
+  }
+
+  #element(tag: string, props: Readonly<Record<string, unknown>>, ...children: ComponentChildren[]): VNode {
+    return this.#h(tag, { ...props }, ...children) as VNode;
+  }
+
+  #named(name: string, endSearch: () => void): ComponentChildren {
+    const [place] = this.#manual.placesNamed(name);
+    if (place !== undefined) {
+      const page = this.#manual.page(place.subject);
+      return page.sections.map(({ anchor, title, depth, blocks }) => [
+        this.#element(`h${depth}`, { id: depth === 1 ? undefined : `manual-${anchor}` }, title),
+        this.#tokens(page, blocks),
+      ]);
+    }
+    const entries = this.#manual.entriesNamed(name);
+    if (entries.length === 0) return this.#results(name, endSearch);
+    return entries.map(({ page, anchor, names, table }) => [
+      this.#element('h1', {}, names.join(', ')),
+      this.#table(page, table),
+      this.#element(
+        'p',
+        {},
+        this.#element(
+          'a',
+          { href: addressOf(`${page.subject}#${anchor}`) },
+          `All ${page.title.toLowerCase()}`,
+        ),
+      ),
+    ]);
+  }
+
+  #results(query: string, endSearch: () => void): ComponentChildren {
+    const hits = (this.#search ??= new ManualSearch(this.#manual)).find(query, HITS_MAX);
+    return [
+      this.#element('h1', {}, `Search for “${query.trim()}”`),
+      this.#element(
+        'p',
+        { role: 'status' },
+        hits.length === 0 ? 'Nothing in the manual has all these words.' : 'The best matches are first.',
+      ),
+      hits.map(({ name, title, excerpt }) =>
+        this.#element(
+          'p',
+          {},
+          this.#element('a', { href: addressOf(name), onClick: endSearch }, title),
+          this.#element('br', {}),
+          this.#element('span', { class: 'soft' }, excerpt),
+        ),
+      ),
+    ];
+  }
+
+  #tokens(page: Page, tokens: readonly Token[]): ComponentChildren {
+    return (tokens as readonly MarkedToken[]).map((token) => this.#token(page, token));
+  }
+
+  #token(page: Page, token: MarkedToken): ComponentChildren {
+    if (token.type === 'table') return this.#table(page, token);
+    if (token.type === 'link') return this.#link(page, token);
+    if (token.type === 'code') return this.#element('pre', { tabIndex: 0 }, token.text);
+    if (token.type === 'codespan') return this.#element('code', {}, token.text);
+    if (token.type === 'list')
+      return this.#element(
+        token.ordered ? 'ol' : 'ul',
+        token.ordered ? { start: token.start } : {},
+        this.#tokens(page, token.items),
+      );
+    if (token.type === 'image' || (token.type === 'html' && token.text.startsWith('<!--'))) return null;
+    if (token.type === 'br' || token.raw === '<br>') return this.#element('br', {});
+    if (!('tokens' in token)) return 'text' in token ? token.text : null;
+    const tag = TAGS[token.type];
+    const children = this.#tokens(page, token.tokens);
+    return tag === undefined ? children : this.#element(tag, {}, children);
+  }
+
+  #table(page: Page, { header, rows }: Tokens.Table): VNode {
+    const row = (cells: readonly Tokens.TableCell[], tag: string): VNode =>
+      this.#element(
+        'tr',
+        {},
+        cells.map(({ tokens }) =>
+          this.#element(tokens.length === 0 ? 'td' : tag, {}, this.#tokens(page, tokens)),
+        ),
+      );
+    return this.#element(
+      'table',
+      { tabIndex: 0 },
+      this.#element('thead', {}, row(header, 'th')),
+      this.#element(
+        'tbody',
+        {},
+        rows.map((cells) => row(cells, 'td')),
+      ),
+    );
+  }
+
+  /** A link to the sources stays text, because the packages don't have them. */
+  #link(page: Page, { href, tokens }: Tokens.Link): ComponentChildren {
+    const text = this.#tokens(page, tokens);
+    const place = this.#manual.target(page.path, href);
+    if (place !== null) return this.#element('a', { href: addressOf(placeText(place)) }, text);
+    return href.startsWith('https://')
+      ? this.#element('a', { href, target: '_blank', rel: 'noreferrer' }, text)
+      : text;
+  }
+}

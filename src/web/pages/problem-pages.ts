@@ -1,0 +1,27 @@
+/** The place in the manual that explains a problem. */
+import type { Problem } from '../../core/verdict/index.ts';
+
+/** By the main cause, or else by the area. */
+export const PROBLEM_PAGES: Readonly<Record<Problem['area'], string> & Partial<Record<string, string>>> = {
+  pair: 'operate/status',
+  store: 'operate/recovery',
+  queue: 'operate/queues',
+  forward: 'forwards',
+  service: 'services',
+  address: 'floating-addresses',
+  repository: 'repositories',
+  directory: 'ldap',
+  certificate: 'replace',
+  profile: 'apply',
+  alert: 'alerts',
+  down: 'emergency',
+  noAnswer: 'emergency',
+  missingMessages: 'emergency#messages-that-were-set-aside',
+  diskFull: 'recovery#full-disks',
+  slowLine: 'line',
+  oldBranch: 'xa',
+  limitReached: 'limits',
+  limitNear: 'limits',
+  memoryFull: 'limits',
+  memoryScarce: 'limits',
+};
