@@ -19,6 +19,17 @@ export function ownCopy(bytes: Uint8Array): Buffer {
   return copy;
 }
 
+/** Reads a little-endian u32 that is known to be within the bytes. Buffer's methods check their arguments in four further calls. */
+const u32At = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at] ?? 0) |
+    ((bytes[at + 1] ?? 0) << 8) |
+    ((bytes[at + 2] ?? 0) << 16) |
+    ((bytes[at + 3] ?? 0) << 24)) >>>
+  0;
+
+const u64At = (bytes: Uint8Array, at: number): number =>
+  u32At(bytes, at) + u32At(bytes, at + 4) * 0x1_0000_0000;
+
 /**
  * A buffer that grows as needed. `take()` returns what was written, and later bytes follow it. In this way, many
  * small results share one block of memory, which is freed with the last of them.
@@ -53,19 +64,17 @@ export class ByteWriter {
   }
 
   u32(value: number): this {
+    if (value < 0 || value > 0xffff_ffff) throw new RangeError(`${value} does not fit into a u32`);
     this.#ensureCapacity(4);
-    this.#end = this.#buffer.writeUInt32LE(value, this.#end);
+    const buffer = this.#buffer;
+    for (let shift = 0; shift < 32; shift += 8) buffer[this.#end++] = value >>> shift;
     return this;
   }
 
   /** Writes an integer up to 2^53 - 1 in eight bytes. */
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, 'not a safe unsigned integer', value);
-    this.#ensureCapacity(8);
-    this.#buffer.writeUInt32LE(value >>> 0, this.#end);
-    this.#buffer.writeUInt32LE(Math.floor(value / 0x1_0000_0000), this.#end + 4);
-    this.#end += 8;
-    return this;
+    return this.u32(value >>> 0).u32(Math.floor(value / 0x1_0000_0000));
   }
 
   bytes(value: Uint8Array): this {
@@ -138,7 +147,7 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#bytes.readUInt8(this.#advance(1));
+    return this.#bytes[this.#advance(1)] ?? 0;
   }
 
   u16(): number {
@@ -146,12 +155,11 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.#bytes.readUInt32LE(this.#advance(4));
+    return u32At(this.#bytes, this.#advance(4));
   }
 
   u64(): number {
-    const at = this.#advance(8);
-    return this.#bytes.readUInt32LE(at) + this.#bytes.readUInt32LE(at + 4) * 0x1_0000_0000;
+    return u64At(this.#bytes, this.#advance(8));
   }
 
   bytes(): Buffer {

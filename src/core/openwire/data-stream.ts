@@ -26,7 +26,7 @@ export class DataReader {
 
   /** Passes over this many bytes, and returns where they start. */
   advance(size: number): number {
-    if (size < 0 || size > this.left) throw malformed('a value that does not fit into its frame');
+    if (size < 0 || size > this.#end - this.#at) throw malformed('a value that does not fit into its frame');
     return (this.#at += size) - size;
   }
 
@@ -35,15 +35,24 @@ export class DataReader {
   }
 
   boolean(): boolean {
-    return this.byte() !== 0;
+    return this.bytes[this.advance(1)] !== 0;
   }
 
   ushort(): number {
-    return this.bytes.readUInt16BE(this.advance(2));
+    const at = this.advance(2);
+    return ((this.bytes[at] ?? 0) << 8) | (this.bytes[at + 1] ?? 0);
   }
 
+  /** A message has dozens of numbers, and Buffer's methods check their arguments in four further calls. */
   int(): number {
-    return this.bytes.readInt32BE(this.advance(4));
+    const { bytes } = this;
+    const at = this.advance(4);
+    return (
+      ((bytes[at] ?? 0) << 24) |
+      ((bytes[at + 1] ?? 0) << 16) |
+      ((bytes[at + 2] ?? 0) << 8) |
+      (bytes[at + 3] ?? 0)
+    );
   }
 
   /** Rounds beyond 2^53. */
@@ -97,7 +106,8 @@ export class DataWriter {
 
   int(value: number): this {
     const at = this.#reserve(4);
-    this.#bytes.writeInt32BE(value | 0, at);
+    const bytes = this.#bytes;
+    for (let n = 0; n < 4; n += 1) bytes[at + n] = value >> (24 - 8 * n);
     return this;
   }
 

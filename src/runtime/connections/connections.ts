@@ -98,6 +98,8 @@ export class Connections {
   readonly #plugins: readonly BrokerPlugin[];
   /** The plugins that can throttle clients. */
   readonly #throttlingPlugins: readonly BrokerPlugin[];
+  /** Those that are called after deliveries, which is several times for each entry. */
+  readonly #deliveryPlugins: readonly BrokerPlugin[];
   readonly #table = new ConnectionTable();
   #clientsMax = 0;
   #isServing = false;
@@ -166,7 +168,9 @@ export class Connections {
       propose: this.#pending.propose,
       proposeLater: this.#pending.proposeLater,
       flushPending: () => proposals.flushPending(),
-      onDelivered: () => this.#forEachPlugin((plugin) => plugin.delivered?.()),
+      onDelivered: () => {
+        for (const plugin of this.#deliveryPlugins) plugin.delivered?.();
+      },
       onEmpty: () => {
         this.checkBackpressure();
         this.#drain.check();
@@ -203,6 +207,7 @@ export class Connections {
       ...(deps.plugins ?? []).map((createPlugin) => createPlugin(this.#createContext())),
     ];
     this.#throttlingPlugins = this.#plugins.filter((plugin) => plugin.isThrottling !== undefined);
+    this.#deliveryPlugins = this.#plugins.filter((plugin) => plugin.delivered !== undefined);
   }
 
   /** Checks whether every port is open or could be opened. */
