@@ -11,6 +11,7 @@ async function started(session: Session, args: readonly string[]): Promise<Start
   const file = new URL('bare-node.ts', import.meta.url).pathname;
   const child = spawn(process.execPath, [...process.execArgv, file, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
+    env: { ...process.env, ...session.environment },
   });
   session.closeLater(() => void child.kill('SIGKILL'));
   const [said] = (await once(child.stdout, 'data')) as [Buffer]; // its port
