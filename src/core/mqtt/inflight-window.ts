@@ -16,7 +16,6 @@ import {
   isOverdue,
   queuedBytes,
   UnackedDelivery,
-  readMessage,
   type Delivery,
   type MessageQueue,
   type QueuedMessage,
@@ -290,9 +289,12 @@ export class InflightWindow {
     if (this.#toRedeliver.size === 0) return null;
     for (const packetId of this.#toRedeliver) {
       const unacked = required(this.#unacked.get(packetId), 'a message to send again');
-      const queued = unacked instanceof UnackedDelivery ? null : this.#session.queue.get(unacked.number);
-      if (queued === null || readMessage(queued) === null) {
-        // It was dropped from a full queue in the meantime, or it is damaged.
+      const { queue } = this.#session;
+      const queued = unacked instanceof UnackedDelivery ? null : queue.get(unacked.number);
+      // A damaged message may be repaired. The cursor has passed it, so nothing else would send it again.
+      if (queued === null ? unacked.number >= queue.damagedFrom : !queue.mayDeliver(queued)) return null;
+      if (queued === null) {
+        // It was dropped from a full queue in the meantime, or given up.
         this.#forget(packetId);
       } else if (this.#settings.fits(queued)) {
         this.#toRedeliver.delete(packetId);

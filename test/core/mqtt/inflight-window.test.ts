@@ -350,3 +350,27 @@ test('messages of groups count like others, and there is room only for a client 
   if (session.groupDeliveries !== null) session.groupDeliveries.pending = 1;
   expect(window.hasCapacity()).toBe(false);
 });
+
+test.each([
+  ['repaired', ['1=0 d', '2=1 d']],
+  ['given up', ['2=1 d']],
+])('a redelivery waits for its damaged page until that is %s', (outcome, expected) => {
+  const session = put(sessionWith(), 2);
+  const window = new InflightWindow(session, terms(10));
+  const sendAll = (): string[] => {
+    const next = window.next(0) as OutboundPublish | null;
+    return next === null ? [] : [textOf(next), ...sendAll()];
+  };
+  sendAll();
+  const { queue } = session;
+  const whole = { damagedFrom: Infinity, get: queue.get.bind(queue) };
+  Object.assign(queue, {
+    damagedFrom: 0,
+    get: (number: number) => (number === 0 ? null : whole.get(number)),
+  });
+  window.begin(terms(10));
+  expect(sendAll()).toEqual([]);
+  Object.assign(queue, whole);
+  if (outcome === 'given up') queue.remove(0);
+  expect(sendAll()).toEqual(expected);
+});
