@@ -17,7 +17,7 @@ const { engines } = JSON.parse(readFileSync(join(projectDirectory, 'package.json
   engines: { node: string };
 };
 const majorOf = (version: string): string => /\d+/.exec(version)?.[0] ?? '';
-const SUPPORTED = engines.node.split('||').map(majorOf);
+export const SUPPORTED = engines.node.split('||').map(majorOf);
 export const [OLDEST_VERSION = ''] = SUPPORTED;
 
 /** The supported versions other than the one that runs npm. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { TestNode } from '../node/versions.ts';
 import { filesOf, SUITES, type Suite } from './suites.ts';
 
-async function passes(
+export async function passes(
   [program = '', ...args]: readonly string[],
   more: NodeJS.ProcessEnv = {},
 ): Promise<boolean> {

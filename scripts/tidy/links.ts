@@ -20,6 +20,7 @@ export function brokenLinks(project: Project): Finding[] {
     'README.md',
     'CHANGELOG.md',
     'CONTRIBUTING.md',
+    'SECURITY.md',
     ...['docs', 'examples', 'src', 'test'].flatMap((one) => below(one, '.md')),
   ];
   const others = [

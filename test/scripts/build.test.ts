@@ -76,6 +76,8 @@ test('the package has the changelog and the licences, and no maps, declarations 
   expect(files).toEqual(
     expect.arrayContaining([
       'CHANGELOG.md',
+      'SECURITY.md',
+      'docs/EMERGENCY.md',
       'dist/THIRD-PARTY-LICENSES.txt',
       'dist/sbom.cdx.json',
       'dist/cli/main.js',

@@ -16,7 +16,7 @@ export async function readManual(root: string, files: Files): Promise<Record<str
     return paths;
   };
   const pages: Record<string, string> = {};
-  for (const path of [...(await pagesIn('docs')), 'CHANGELOG.md'])
+  for (const path of [...(await pagesIn('docs')), 'CHANGELOG.md', 'SECURITY.md'])
     pages[path] = (await files.readFile(join(root, path))).toString();
   return pages;
 }

@@ -1,0 +1,56 @@
+/** The logic of `npm run test:release`, with invented parts. */
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { runGroups, type Lack } from '../../scripts/test/groups.ts';
+import { beginningWith, chosenBy, commandGroup, type Part } from '../../scripts/test/release.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+
+const part = (name: string, commands: string[], lacks: Lack[] = []): Part => ({
+  ...commandGroup(name, commands),
+  part: name,
+  lacks,
+});
+
+/** Returns a function that runs the check, always with the same file of results. */
+async function checkOf(parts: Part[]) {
+  const path = join(await scratchDirectory('release'), 'results');
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  onTestFinished(() => log.mockRestore());
+  return async (words: string[] = [], commit = 'c1') => {
+    log.mockClear();
+    const choice = { part: '1/1', again: false, summary: false, isWanted: chosenBy(words, parts) };
+    const hasPassed = await runGroups(beginningWith([/^b true 3/], parts), choice, { path, commit });
+    const texts = log.mock.calls.map(([text]) => String(text).trim());
+    return { hasPassed, ran: texts.filter((text) => /^(true|false)/.test(text)), end: texts.at(-1) };
+  };
+}
+
+test('it begins with what was left out, continues after a failure, and repeats only what has not passed', async () => {
+  const check = await checkOf([part('a', ['false', 'true 1']), part('b', ['true 2', 'true 3'])]);
+  expect(await check()).toEqual({
+    hasPassed: false,
+    ran: ['true 3', 'false', 'true 1', 'true 2'],
+    end: expect.stringMatching(
+      /\nb: 2 files passed, 0 failed.*\na: 1 files passed, 1 failed.*\n {2}× false at c1/,
+    ),
+  });
+  expect((await check()).ran).toEqual(['false']);
+  expect(await check(['b'])).toMatchObject({ hasPassed: true, ran: [] });
+  expect(await check(['b'], 'c2')).toMatchObject({ hasPassed: true, ran: ['true 3', 'true 2'] });
+});
+
+test("a part that lacks something or can't start does not pass, and the end says why", async () => {
+  const check = await checkOf([
+    { ...part('broken', ['true 0']), run: () => Promise.reject(new Error('no such Node')) },
+    part('lab', ['true 1'], [{ what: 'it needs root', runs: 'not' }]),
+    part('chaos', ['true 2'], [{ what: 'faketime is not installed', runs: 'partly' }]),
+  ]);
+  const { ran, end } = await check();
+  expect(ran).toEqual(['true 2']);
+  expect(end?.split('\n').slice(-3)).toEqual([
+    'broken has failed: no such Node',
+    "lab can't run here, because it needs root",
+    'chaos runs only partly here, because faketime is not installed',
+  ]);
+  expect((await check(['chaos'])).hasPassed).toBe(false);
+});
