@@ -3,34 +3,23 @@ import type { Bench } from './bench.ts';
 import { queueBacklog } from './benches/queue-backlog.ts';
 import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
-import { backlog } from './benches/backlog.ts';
-import { bystanders } from './benches/bystanders.ts';
 import { connections } from './benches/connections.ts';
 import { crowd } from './benches/crowd.ts';
-import { folder } from './benches/folder.ts';
-import { forward } from './benches/forward.ts';
 import { gap } from './benches/gap.ts';
 import { jms } from './benches/jms.ts';
-import { latency } from './benches/latency.ts';
-import { limits } from './benches/limits.ts';
-import { matching } from './benches/matching.ts';
 import { overload } from './benches/overload.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
-import { program } from './benches/program.ts';
 import { queueForward } from './benches/queue-forward.ts';
 import { slowDisk } from './benches/slow-disk.ts';
 import { slowLine } from './benches/slow-line.ts';
 import { startup } from './benches/startup.ts';
 import { sync } from './benches/sync.ts';
 import { throughput } from './benches/throughput.ts';
-import { tls } from './benches/tls.ts';
 
 export const BENCHES: readonly Bench[] = [
   throughput,
   jms,
-  bystanders,
-  latency,
   overload,
   slowDisk,
   slowLine,
@@ -38,18 +27,11 @@ export const BENCHES: readonly Bench[] = [
   powerCut,
   sync,
   storeCheck,
-  folder,
-  program,
   startup,
-  backlog,
   queueBacklog,
-  forward,
   queueForward,
   connections,
   crowd,
-  tls,
-  limits,
-  matching,
   profile,
 ];
 
@@ -61,7 +43,7 @@ export const COMMON_OPTIONS: Readonly<Record<string, string>> = {
   quick: 'one short run of each point, to check that it works; its figures mean nothing',
   'against COMMIT[,COMMIT…]':
     'also measure the servers of earlier commits; each run starts with this checkout, and the others follow',
-  'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, latency, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
+  'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
   'set KEY=VALUE': 'option of the servers; can be repeated',
   'json FILE': 'also write all figures as JSON',
   'directory DIR':

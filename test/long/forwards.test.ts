@@ -1,5 +1,5 @@
 /**
- * Forwards from a real pair to real systems, at full length. `npm run bench -- forward` measures a long backlog, and
+ * Forwards from a real pair to real systems, at full length.
  * test/system/versions.test.ts has a pair with an earlier release.
  *
  * @module-tag long
