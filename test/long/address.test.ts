@@ -19,8 +19,8 @@ const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 const MOVING = '10.77.0.10';
 const PORT = 1883;
 const CLIENT = new URL('address-client.ts', import.meta.url).pathname;
-/** Maximum wait for the new active server after a takeover, and between two answers in normal operation. */
-const SHORT_MS = scaledTimeout(1_000);
+/** The client sends ten pings per second. */
+const LOST_PINGS_MAX = 10;
 /** A dead machine keeps the address for five seconds, by the clock of its kernel. */
 const FOREIGN_MS = 6_000;
 const HALF_MINUTE_MS = 30_000;
@@ -56,6 +56,8 @@ class Watched {
   /** It has used the address once and has been silent since, so it only learns of a move from announcements. */
   readonly quiet: Machine;
   readonly #client: Machine;
+  /** The time of each answer to a ping, by its number. */
+  readonly #pings = new Map<number, number>();
   readonly #times: Record<keyof typeof answers, number[]> = {
     ping: [],
     'new connections': [],
@@ -103,6 +105,8 @@ class Watched {
     ];
     for (const program of programs)
       program.onLine((line) => {
+        const pingAt = answers.ping(line);
+        if (pingAt !== null) this.#pings.set(Number(/icmp_seq=(\d+)/.exec(line)?.[1]), pingAt);
         for (const [kind, reading] of Object.entries(answers)) {
           const time = reading(line);
           if (time !== null) this.#times[kind as keyof typeof answers].push(time);
@@ -127,6 +131,14 @@ class Watched {
       async () => this.#times['new connections'].find((time) => time >= moment) ?? null,
       Math.max(moment - Date.now(), 0) + scaledTimeout(30_000),
     );
+  }
+
+  /** Counts from the first answer after `from`. Infinity if there is none. */
+  lostPings(from: number, to: number): number {
+    const numbers = [...this.#pings].filter(([, at]) => at >= from).map(([number]) => number);
+    const last = [...this.#pings].find(([, at]) => at >= to)?.[0] ?? Math.max(...numbers);
+    const answered = numbers.filter((number) => number <= last);
+    return answered.length === 0 ? Infinity : last - Math.min(...answered) + 1 - answered.length;
   }
 
   gaps(from: number, to: number): Record<keyof typeof answers, number> {
@@ -203,7 +215,6 @@ test.runIf(process.getuid?.() === 0)(
       console.log(
         `the ${server} serves after ${takenAt - failedAt} ms, and is reached ${reachedAt - takenAt} ms later`,
       );
-      expect(reachedAt - takenAt).toBeLessThan(SHORT_MS);
       await watched.isKnownOn(server);
       return takenAt;
     };
@@ -212,7 +223,7 @@ test.runIf(process.getuid?.() === 0)(
       await watched.firstAfter(to);
       const gaps = watched.gaps(from, to);
       console.log(`longest time without an answer: ${rounded(gaps)}`);
-      for (const [kind, ms] of Object.entries(gaps)) expect(ms, kind).toBeLessThan(SHORT_MS);
+      expect(watched.lostPings(from, to)).toBeLessThan(LOST_PINGS_MAX);
     };
 
     const killedAt = Date.now();

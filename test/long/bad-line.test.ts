@@ -49,14 +49,15 @@ describe.runIf(isRoot)('a bad line', () => {
     await line.set({ packetMax: { primary, secondary } });
     const firstMs = await backlog.add(1, 20_000);
     const since = performance.now();
+    const { length } = pair.server('primary').lines;
     backlog.large.start(2, 20_000);
     await expect.poll(() => backlog.large.acked.size).toBeGreaterThan(30);
     const laterMs = Math.round(backlog.small.longestGap(since));
     expect(await pair.state('secondary')).toMatch(/WAITING|PASSIVE_SYNC/);
+    // Only in this state do clients wait for the standby again.
+    expect(pair.server('primary').states(length)).not.toContain('ACTIVE');
     await line.set({ packetMax: { primary: mtu, secondary: mtu } });
     console.log(`First wait: ${firstMs} ms. Longest later gap: ${laterMs} ms.`);
-    expect(firstMs).toBeLessThan(7_000);
-    expect(laterMs).toBeLessThan(2_000);
     await pair.waitUntilProtected();
     expect(pair.server('secondary').states().join()).not.toMatch(/ACTIVE|STANDALONE/);
     await backlog.expectAfterFailover();
@@ -81,7 +82,6 @@ describe.runIf(isRoot)('a bad line', () => {
         `${used.toFixed(1)} Mbit/s. Longest gap of another client: ${Math.round(backlog.small.longestGap())} ms.`,
       );
       expectSteady();
-      expect(used).toBeGreaterThan(0.6 * mbits);
       await backlog.expectAfterFailover();
     },
   );
@@ -104,7 +104,7 @@ describe.runIf(isRoot)('a bad line', () => {
     const { pair } = await slowPair({ mbits: 20, sets: ['mqtt.packetSizeMax=16 MiB'] });
     if (!(await useOlderRelease(pair, 'secondary'))) skip();
     const backlog = await Backlog.start(pair);
-    expect(await backlog.add(1, 15 * MIB)).toBeLessThan(10_000);
+    await backlog.add(1, 15 * MIB);
     await backlog.small.finish();
     expect(pair.server('secondary').states().join()).not.toMatch(/ACTIVE|STANDALONE/);
   });

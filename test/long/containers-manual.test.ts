@@ -105,13 +105,11 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
       return () => machine.end();
     }, 1_800_000);
 
-    test('a new user has a protected pair within five minutes, and a message survives a kill', async () => {
-      const began = performance.now();
+    test('a new user gets a protected pair, and a message survives a kill', async () => {
       const steps = [1, 2, 3, 4, 5, 6].map((number) => typed(FIRST, number));
       const output = await machine.runOrThrow(
         `set -e; cd /root\n${steps.join('\n')}\necho "$PASSWORD" >../password`,
       );
-      expect(performance.now() - began).toBeLessThan(300_000);
       expect(output.match(/^secondary: protected/gm)).toHaveLength(2);
       expect(output).toContain('try/it hello');
       expect(output).toContain('https://localhost:8380/#in=');

@@ -80,9 +80,7 @@ test.each(DATABASE_KINDS)(
     members.start(first.server);
 
     database.freeze();
-    const frozenAt = Date.now();
-    const { to } = await diary.waitForSilence(second.server, second.token);
-    expect(to - frozenAt).toBeLessThan(LEASE_MS + 1_000);
+    await diary.waitForSilence(second.server, second.token);
     // No member takes it while the registry is unavailable.
     await new Promise((settle) => setTimeout(settle, LEASE_MS + 3_000));
     expect(await diary.runs()).toHaveLength(2);

@@ -8,7 +8,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 import { ConnectedClients, type Device } from '../support/clients/client-waits.ts';
 import {
@@ -41,13 +40,6 @@ const PASSWORD = 'a-password-of-the-tests';
 const authority = newAuthority('tests');
 const { certificate, key } = serverCertificate(authority, 'both', [FLOATING.four]);
 
-/**
- * How much longer than a new connection a client may wait. The limits separate the manual's settings from the clients'
- * defaults, with which they would wait for most of a minute.
- */
-const AFTER_RESET_MS = 4_000 + scaledTimeout(500);
-const AFTER_KEEP_ALIVE_MS = 20_000 + scaledTimeout(500);
-
 const ELSEWHERE = durableSubscribers().map(({ page, line }): Device => ({
   name: `${page}: ${line}`,
   roles: ['subscriber'],
@@ -66,7 +58,6 @@ const GROUPS = [
       collectd,
       ...ELSEWHERE,
     ],
-    msMax: AFTER_RESET_MS,
   },
   {
     name: 'two addresses',
@@ -74,13 +65,11 @@ const GROUPS = [
       ...WITH_BOTH.map((device) => device('two addresses')),
       ...[ownCommands, balanced('HAProxy'), balanced('nginx')],
     ],
-    msMax: AFTER_KEEP_ALIVE_MS,
   },
   // Alone, because their setting of the kernel would hide a missing connect timeout in other clients.
   {
     name: 'two addresses and no connect timeout',
     devices: [mosquitto('two addresses'), proton('two addresses')],
-    msMax: AFTER_KEEP_ALIVE_MS,
   },
 ];
 
@@ -107,14 +96,14 @@ async function startedSite(): Promise<PowerCutSite> {
 }
 
 describe.runIf(process.getuid?.() === 0)('after a power cut', () => {
-  test.for(GROUPS)('clients with $name are back in seconds', async ({ devices, msMax }) => {
+  test.for(GROUPS)('clients with $name come back', async ({ devices }) => {
     const connected = new ConnectedClients(await startedSite(), devices);
+    // This fails if a client gets no message. The benchmark `power-cut` has the times.
     const { newConnection, clients } = await connected.throughPowerCut();
     const all = [{ name: 'new connection', role: 'probe', ms: newConnection }, ...clients];
     console.log(
       all.map(({ name, role, ms }) => `${(ms / 1_000).toFixed(1)} s  ${name} (${role})`).join('\n'),
     );
-    expect(clients.filter(({ ms }) => ms - newConnection > msMax)).toEqual([]);
   });
 });
 

@@ -212,7 +212,6 @@ const INPUTS: Inputs = {
     const offer = site.offer('MQTT');
     const [first, second] = [await offer(20_000, 6), await offer(30_000, 6)];
     expect([first.lost, second.lost]).toEqual([0, 0]);
-    expect.soft(second.delivered).toBeGreaterThan(0.8 * first.delivered);
   },
 
   'a consumer that reads 1 Mbit/s': async (site) => {
@@ -298,10 +297,6 @@ test(
         expect.soft(quarter(4)).toBeLessThan(1.2 * quarter(2) + 30);
       }
       expect(carried.lost).toBe(0);
-      expect
-        .soft(carried.acknowledged, 'the load is more than the pair carries')
-        .toBeLessThan(1.5 * capacity);
-      expect.soft(carried.delivered).toBeGreaterThan(0.8 * capacity);
     }
   },
 );

@@ -3,9 +3,3 @@ export const forms = (short: number, long: number): { count: number; tags: strin
   { count: short, tags: [] },
   { count: long, tags: ['long'] },
 ];
-
-/** Only the long form checks the times that the manual gives, because that needs a quiet machine. */
-export const TIMED_FORMS = [
-  { isTimed: false, tags: [] },
-  { isTimed: true, tags: ['long'] },
-];

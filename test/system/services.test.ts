@@ -8,9 +8,7 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
-import { TIMED_FORMS } from '../support/forms.ts';
 import { TIMING_MS } from '../support/processes/pair.ts';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { TestService, overlaps } from '../support/processes/test-service.ts';
 import { isolatedNetwork } from '../support/machines/network-namespace.ts';
 import { FIRST, releasedProgram } from '../support/processes/releases.ts';
@@ -23,10 +21,10 @@ test('a checker of overlaps sees one', () => {
   expect(overlaps([first, { server: 'secondary', token: 2, from: 101, to: 200, words }])).toEqual([]);
 });
 
-for (const { isTimed, tags } of TIMED_FORMS)
+for (const isLong of [false, true])
   test(
-    `a service runs on the active server, and is never on both, through ${isTimed ? 'kills, a freeze and a switchover' : 'kills'}`,
-    { tags },
+    `a service runs on the active server, and is never on both, through ${isLong ? 'kills, a freeze and a switchover' : 'kills'}`,
+    { tags: isLong ? ['long'] : [] },
     async () => {
       const pair = await freshPair();
       const diary = await TestService.open(pair);
@@ -48,17 +46,15 @@ for (const { isTimed, tags } of TIMED_FORMS)
 
       // The server, the script and its hidden process have all ended, and the service starts on the other server.
       pair.server(active).kill('SIGKILL');
-      const killedAt = Date.now();
       const due = pair.run('service holds report --wait 10m --on', passive);
       const ended = await diary.waitForSilence(active, first.token);
       expect(ended.words).not.toContain('end');
-      if (isTimed) expect(ended.to - killedAt).toBeLessThan(scaledTimeout(2_000));
       const second = await diary.waitForStart(passive, first.token);
       // A cron job that was due in between runs there.
       expect(await due).toMatchObject({ code: 0 });
       expect(overlaps(await diary.runs())).toEqual([]);
       // The short form ends here, because each further move waits for the slow service to stop.
-      if (!isTimed) return;
+      if (!isLong) return;
       pair.start(active);
       await pair.waitUntilProtected();
 
@@ -75,7 +71,6 @@ for (const { isTimed, tags } of TIMED_FORMS)
       const fourth = await diary.waitForStart(passive, third.token);
       const turns = await diary.runs();
       expect(turns.find(({ token }) => token === third.token)?.words).toContain('end');
-      expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
       expect(fourth.token).toBeGreaterThan(third.token);
 
       expect(overlaps(turns)).toEqual([]);

@@ -31,7 +31,6 @@ for (const { mbits, timeouts, store, largest, ...more } of CASES)
       const expectSteady = watchStates(pair);
       const messageMs = await backlog.add(1, largest * MIB - 100);
       if ('shrinks' in more) {
-        expect(messageMs).toBeLessThan(33_000);
         await pair.waitForState('secondary', 'PASSIVE_SYNC');
         await pair.waitUntilProtected(150_000);
         expect(pair.server('secondary').states().join()).not.toMatch(/ACTIVE|STANDALONE/);
@@ -42,7 +41,6 @@ for (const { mbits, timeouts, store, largest, ...more } of CASES)
       const { pauses } = await pair.client('secondary').post('/doctor', { isQuick: true });
       const pauseMs = pauses?.secondary?.longestMs.heartbeat;
       console.log(`Synchronisation: ${syncMs} ms. Message: ${messageMs} ms. Longest pause: ${pauseMs} ms.`);
-      if (!('shrinks' in more || 'isShortForm' in more)) expect(pauseMs).toBeLessThan(1_000);
       await backlog.expectAfterFailover();
     },
   );

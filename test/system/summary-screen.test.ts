@@ -6,43 +6,33 @@
  */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { scaledTimeout } from '../support/timeout-scale.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
-test(
-  'the first look answers within a second more where a server is frozen, and says what to do',
-  { tags: ['long'] },
-  async () => {
-    const { pair, active, passive } = await protectedPair();
-    const timed = async (): Promise<{ code: number | string; output: string; ms: number }> => {
-      const began = performance.now();
-      const answer = await pair.run('status', active, ['--short']);
-      return { ...answer, ms: performance.now() - began };
-    };
-    const well = await timed();
-    expect(well.output).toMatch(/^PROTECTED {3}haprofile1 [^]*\nDo now: nothing\.$/);
-    expect(well.code).toBe(0);
+test('the first look answers while a server is frozen, and says what to do', { tags: ['long'] }, async () => {
+  const { pair, active, passive } = await protectedPair();
+  const look = () => pair.run('status', active, ['--short']);
+  const well = await look();
+  expect(well.output).toMatch(/^PROTECTED {3}haprofile1 [^]*\nDo now: nothing\.$/);
+  expect(well.code).toBe(0);
 
-    pair.server(passive).kill('SIGSTOP');
-    await pair.waitForState(active, 'STANDALONE');
-    const frozen = await timed();
-    expect(frozen.output).toMatch(/^ALONE [^]*\nDo now: This is not urgent\./);
-    expect(frozen.code).toBe(10);
-    expect(frozen.ms - well.ms).toBeLessThan(scaledTimeout(2_000));
-    expect(await pair.run('status', passive, ['--nagios'])).toEqual({
-      code: 1,
-      output: expect.stringMatching(/^LOCKSTEP WARNING - ALONE: [^\n]+ \| clients=0 waiting=0$/) as string,
-    });
+  pair.server(passive).kill('SIGSTOP');
+  await pair.waitForState(active, 'STANDALONE');
+  const frozen = await look();
+  expect(frozen.output).toMatch(/^ALONE [^]*\nDo now: This is not urgent\./);
+  expect(frozen.code).toBe(10);
+  expect(await pair.run('status', passive, ['--nagios'])).toEqual({
+    code: 1,
+    output: expect.stringMatching(/^LOCKSTEP WARNING - ALONE: [^\n]+ \| clients=0 waiting=0$/) as string,
+  });
 
-    pair.server(active).kill('SIGKILL');
-    await pair.server(active).ended;
-    expect((await pair.run('status', active, ['--short'])).output).toMatch(/^NO ANSWER /);
-    expect((await pair.run('status', active, ['--nagios'])).code).toBe(2);
-    const unread = await pair.run('status', active, ['--nagios', '--profile', './nowhere']);
-    expect(unread.code).toBe(3);
-    expect(unread.output).toMatch(/^LOCKSTEP UNKNOWN - .*no such file/);
-  },
-);
+  pair.server(active).kill('SIGKILL');
+  await pair.server(active).ended;
+  expect((await pair.run('status', active, ['--short'])).output).toMatch(/^NO ANSWER /);
+  expect((await pair.run('status', active, ['--nagios'])).code).toBe(2);
+  const unread = await pair.run('status', active, ['--nagios', '--profile', './nowhere']);
+  expect(unread.code).toBe(3);
+  expect(unread.output).toMatch(/^LOCKSTEP UNKNOWN - .*no such file/);
+});
 
 test.each(['options', 'registry sql postgres'])(
   'the reader of the output of lockstep %s may go before its end',

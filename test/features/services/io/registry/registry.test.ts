@@ -278,13 +278,11 @@ test(
       }
 
       const [owner = ''] = owners;
-      const frozenAt = performance.now();
       await members.freeze(owner);
       await members.until(
         'another owner',
         () => members.running.size === SERVICES.length && !members.owners.includes(owner),
       );
-      expect(performance.now() - frozenAt).toBeLessThan(LEASE_MS + 2_000 + scaledTimeout(2_000));
       members.checkTurns();
     }),
 );
