@@ -18,7 +18,8 @@ type MessagePlace = Readonly<{ name: string; origin?: string }>;
 export class DeadLetterQueues {
   /** Changes whenever the result of `isNamed` may change. */
   version = 0;
-  /** The values of the setting, each with the number of queues that have it. */
+  /** The values of the setting without and with a `*`, each with the number of queues that have it. */
+  readonly #names = new Map<string, number>();
   readonly #patterns = new Map<string, number>();
   readonly #queueOf: (name: string) => Queue | null;
 
@@ -26,20 +27,28 @@ export class DeadLetterQueues {
     this.#queueOf = queueOf;
   }
 
-  /** Call this for each queue that comes or goes. */
-  count({ terms }: Queue, change: 1 | -1): void {
-    const pattern = terms?.deadLetterQueue;
-    if (pattern === undefined) return;
-    const before = this.#patterns.get(pattern) ?? 0;
-    if (before + change === 0) this.#patterns.delete(pattern);
-    else this.#patterns.set(pattern, before + change);
-    if (before === 0 || before + change === 0) this.version += 1;
+  /** Call this when a queue comes, changes or goes. Returns the values of the setting that are new, or no longer in use. */
+  replace(previous: Queue | null, next: Queue | null): readonly string[] {
+    const [before, after] = [previous?.terms?.deadLetterQueue, next?.terms?.deadLetterQueue];
+    if (before === after) return [];
+    const changed = [...this.#count(before, -1), ...this.#count(after, 1)];
+    this.version += changed.length;
+    return changed;
+  }
+
+  #count(value: string | undefined, change: 1 | -1): string[] {
+    if (value === undefined) return [];
+    const counts = value.includes('*') ? this.#patterns : this.#names;
+    const before = counts.get(value) ?? 0;
+    if (before + change === 0) counts.delete(value);
+    else counts.set(value, before + change);
+    return before === 0 || before + change === 0 ? [value] : [];
   }
 
   isNamed(name: string): boolean {
     // Only subscriptions and the server's own queues have a # in their names.
-    if (this.#patterns.size === 0 || name.includes('#')) return false;
-    return [...this.#patterns.keys()].some((pattern) => matchesPattern(name, pattern));
+    if (name.includes('#')) return false;
+    return this.#names.has(name) || [...this.#patterns.keys()].some((one) => matchesPattern(name, one));
   }
 
   /** True for both kinds. */

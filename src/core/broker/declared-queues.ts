@@ -3,7 +3,7 @@
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
 import { queueBytes } from './checkpoint/state-bytes.ts';
-import { required } from '../../base/index.ts';
+import { matchesPattern, required } from '../../base/index.ts';
 import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/keys.ts';
 import { DeadLetterQueues } from './dead-letter-queues.ts';
 import { FailureBursts } from './failure-bursts.ts';
@@ -78,8 +78,6 @@ export class DeclaredQueues {
   readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
   /** No queue has a lower limit for its size. */
   #bytesMin = Infinity;
-  /** The version of `deadLetterQueues` that all queues know. */
-  #markedVersion = 0;
 
   constructor(state: QueueState) {
     this.#state = state;
@@ -236,7 +234,7 @@ export class DeclaredQueues {
     else this.onEnded(found);
     this.#storeTerms(found, null);
     this.#unregister(found);
-    this.#markDeadLetterQueues([]);
+    this.#markDeadLetterQueues(found, null);
     const { router, sessions } = this.#state;
     const reader = this.#readerOf(name);
     if (reader === null) return router.endQueue(name);
@@ -314,14 +312,16 @@ export class DeclaredQueues {
     }
   }
 
-  /** Tells these queues whether they have dead letters, or all queues if that may have changed for others. */
-  #markDeadLetterQueues(changed: readonly DeclaredQueueView[]): void {
-    const { deadLetterQueues } = this;
-    for (const { name } of deadLetterQueues.version === this.#markedVersion ? changed : this.all()) {
+  /** After a queue has come, changed or gone, tells it and the queues that it names whether they have dead letters. */
+  #markDeadLetterQueues(previous: DeclaredQueueView | null, next: DeclaredQueueView | null): void {
+    const mark = (name: string): void => {
       const source = this.#state.groups.queue(name)?.durable?.source;
-      if (source !== undefined) source.hasDeadLetters = deadLetterQueues.has(name);
-    }
-    this.#markedVersion = deadLetterQueues.version;
+      if (source !== undefined) source.hasDeadLetters = this.deadLetterQueues.has(name);
+    };
+    for (const value of this.deadLetterQueues.replace(previous, next))
+      if (!value.includes('*')) mark(value);
+      else for (const { name } of this.all()) if (matchesPattern(name, value)) mark(name);
+    if (next !== null) mark(next.name);
   }
 
   /** The queue with this op ID that clients read; null if there is none. */
@@ -353,7 +353,7 @@ export class DeclaredQueues {
     this.owners.record(view, true);
     this.#count(view, 1);
     this.#sorted = null;
-    this.#markDeadLetterQueues([view]);
+    this.#markDeadLetterQueues(previous, view);
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
     return view;
   }
@@ -369,7 +369,6 @@ export class DeclaredQueues {
 
   #count(view: DeclaredQueueView, change: 1 | -1): void {
     this.#counts[view.origin] += change;
-    this.deadLetterQueues.count(view, change);
     const kind = view.origin === 'subscription' ? 'durableSubscriptions' : 'queues';
     this.#state.checkpoints.stateBytes.count(kind, change, queueBytes(view));
   }

@@ -1,7 +1,7 @@
 /** Dead letters in the queue that the setting `deadLetterQueue` names. Source: docs/reference/queues.md. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
-import { trustedOriginOf } from '../../../src/core/broker/index.ts';
+import { DEAD_LETTER_SETTINGS, trustedOriginOf, type Op } from '../../../src/core/broker/index.ts';
 import type { QueuePatterns } from '../../../src/runtime/queues/index.ts';
 import { DestinationServer, numbered } from './destination-harness.ts';
 
@@ -73,3 +73,27 @@ test('a dead letter neither expires there, nor leaves when it fails again, also 
     expect([server.names, server.textsIn(SHARED)]).toEqual([[SHARED, 'q'], ['late']]);
   }
 });
+
+test.each(['.dead', '.dead.*'])(
+  'a queue that names its own queue%s costs no work for the others',
+  async (suffix) => {
+    const server = await start({});
+    const { queues, groups } = server.broker;
+    const commit = (op: Op): void => {
+      server.context.propose(op, null);
+      server.commit();
+    };
+    const define = (name: string, terms = {}): void =>
+      commit({ type: 'defineQueue', origin: 'operator', name, settings: DEAD_LETTER_SETTINGS, terms });
+    const named = `q0${suffix.replace('*', 'q0')}`;
+    const isMarked = () => groups.queue(named)?.durable?.source.hasDeadLetters;
+    define(named);
+    const checks = vi.spyOn(queues.deadLetterQueues, 'has');
+    for (let n = 0; n < 30; n += 1) define(`q${n}`, { deadLetterQueue: `q${n}${suffix}` });
+    commit({ type: 'pauseQueue', name: 'q0', isPaused: true });
+    expect(checks.mock.calls.length).toBeLessThan(100);
+    expect(isMarked()).toBe(true);
+    commit({ type: 'endQueue', name: 'q0' });
+    expect(isMarked()).toBe(false);
+  },
+);
