@@ -1,6 +1,6 @@
 /** Gives each task on the messages of a queue the same form: steps of about `STEP_MS`, and its progress for the API. */
 import { createHash } from 'node:crypto';
-import type { ApiRefusal } from '../../admin/index.ts';
+import { mayUse, type ApiRefusal, type Permissions } from '../../admin/index.ts';
 import { bytesText } from '../../base/index.ts';
 import type { MessageContent } from '../../core/broker/index.ts';
 import { LineError } from '../../core/translation/index.ts';
@@ -124,12 +124,14 @@ export function changeTask(
 export function importTask(
   server: ServerContext,
   body: Extract<TaskRequest, { type: 'import' }>,
+  operator: Permissions,
   tally?: MessageTally,
 ): MessageTask {
   const { name: queue, again = false, removesExpiry = false } = body;
   const { amqp, mqtt } = server.profile;
   const task = server.queueMessages.import({
     ...{ queue, again, removesExpiry, tally },
+    mayEnter: (origin) => mayUse(operator, ['manage', origin]),
     naming: { topicNames: amqp.topicNames, plainAddress: amqp.plainAddress, topicPrefix: '' },
     // Enough for base64, and for the escapes in a smaller message or in MQTT properties.
     lineBytesMax: Math.max(1.5 * amqp.messageSizeMax, 6 * mqtt.packetSizeMax) + 4 * MIB,

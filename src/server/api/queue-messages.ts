@@ -119,7 +119,7 @@ function taskOf(
   for (const name of 'to' in body ? [body.name, body.to] : [body.name])
     if ((sharedQueue(server, name) ?? sharedQueue(server, sourceQueueOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(sourceQueueOf(name)));
-  if (body.type === 'import') return importTask(server, body, tally);
+  if (body.type === 'import') return importTask(server, body, operator, tally);
   const replaced = refuseIfReplaced(server, body.name, body.queueId);
   if (replaced !== null) return replaced;
   const conditions = conditionsIn(body);

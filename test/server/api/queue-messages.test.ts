@@ -523,3 +523,22 @@ test('a dead letter keeps its queue when it is moved or imported into a shared d
     ['gone0', 'forged'],
   ]);
 });
+
+test('an import keeps the queue of a dead letter only if the operator may manage that queue', async () => {
+  const { api, wait, run, textsIn } = await withSharedDeadLetters();
+  await run({ type: 'delete', name: 'dead', all: true });
+  const lines = ['a', 'b'].map((queue) => {
+    const deadLetter = { queue, why: 'it threw', at: '2026-01-01T00:00:00.000Z' };
+    return `${JSON.stringify({ body: `for ${queue}`, deadLetter })}\n`;
+  });
+  const file = { offset: 0, data: Buffer.from(lines.join('')).toString('base64'), isLast: true };
+  const [server, principal] = [
+    api(),
+    { name: 'bob', role: 'none', grants: { manage: ['dead', 'b'] } } as const,
+  ];
+  const ask = (body: TaskRequest) => wait(server.request('POST /queue-messages', body, { principal }));
+  const started = await ask({ type: 'import', name: 'dead' });
+  await ask({ type: 'continue', task: (started.kind === 'done' && started.task) || '', file });
+  await run({ type: 'move', name: 'dead', to: 'dead', all: true });
+  expect(['a', 'b', 'dead'].map(textsIn)).toEqual([[], ['for b'], ['for a']]);
+});

@@ -18,6 +18,8 @@ export type ImportOptions = Readonly<{
   again: boolean;
   removesExpiry: boolean;
   tally?: MessageTally | undefined;
+  /** Returns true if the operator may name this queue as the origin of a dead letter, which a return then sends there. */
+  mayEnter: (queue: string) => boolean;
   naming: Naming;
   lineBytesMax: number;
   packetBytesMax?: number;
@@ -139,7 +141,7 @@ export class MessageImport {
     const topic = owner?.origin === 'subscription' ? owner.settings.filters[0] : undefined;
     const address = topic ?? queueAddress(sourceQueueOf(queue));
     const now = context.pairClock.now();
-    const { content, ...asLetter } = importLine(line, {
+    const { content, letter, origin } = importLine(line, {
       address,
       now,
       clock: context.pairClock,
@@ -152,7 +154,8 @@ export class MessageImport {
     checkProtocol(content);
     const entered = entering(context, queue, {
       content: removesExpiry ? withoutExpiry(content) : content,
-      ...asLetter,
+      letter,
+      origin: origin !== null && this.#options.mayEnter(origin) ? origin : null,
     });
     // It keeps its retain flag, but is not retained. Only its own queue gets it, and `#commit` checks the space there.
     // The queue that a dead letter has come from may be gone.
