@@ -17,7 +17,7 @@ import { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 import { EMPTY_STATE, type StateReader } from './checkpoint/state-reader.ts';
 import type { GroupDispatch } from './groups/group-dispatch.ts';
 import { type MessageContent, Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
-import { readerClientId } from './operations/declared-queue.ts';
+import { QUEUE_PREFIX, readerClientId } from './operations/declared-queue.ts';
 import { GeneratedHeaders } from './operations/generated-headers.ts';
 import { decodeOps } from './operations/op-codec.ts';
 import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operations/op.ts';
@@ -367,8 +367,16 @@ export class Broker {
   /** Returns the expiry of a new message that goes to a queue: its own, or that of the setting `timeToLive`. */
   expiryOf({ address, expiresAt, isRetained, header }: MessageContent, now: number): number | null {
     if (expiresAt !== null || isRetained) return expiresAt;
-    const timeToLive = this.#state.router.timeToLiveAt(address);
+    const timeToLive = this.#timeToLiveAt(address);
     return timeToLive === 0 ? null : Math.max(now, header?.deliverAt ?? 0) + timeToLive;
+  }
+
+  /** A JMS client may send before the queue that it creates is committed. */
+  #timeToLiveAt(address: string): number {
+    const { router, groups } = this.#state;
+    if (!this.#applier.queues.isMissing(address)) return router.timeToLiveAt(address);
+    const name = address.slice(QUEUE_PREFIX.length);
+    return this.queues.deadLetterQueues.has(name) ? 0 : groups.policyOfNew(name).timeToLive;
   }
 
   /** True if a client, a group or a queue would get a message of this address. */

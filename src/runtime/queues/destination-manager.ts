@@ -538,7 +538,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return branch && refusals.prepared();
   }
 
-  #policyOf(queue: DeclaredQueue | null): QueuePolicy {
+  #policyOf(queue: Pick<DeclaredQueue, 'name'> | null): QueuePolicy {
     const { resolver } = this.#deps;
     if (queue === null) return resolver.policyOf(UNNAMED_SUBSCRIPTION);
     const ofName = (name: string): QueuePolicy =>

@@ -20,7 +20,7 @@ import { IdIndexes } from '../queues/id-index.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { AcknowledgementTimes } from '../queues/queue-counters.ts';
 import { SHARING_MS } from '../queues/message-groups.ts';
-import { storedPolicy, type PolicySource } from '../queues/queue-policy.ts';
+import { storedPolicy, type PolicySource, type QueuePolicy } from '../queues/queue-policy.ts';
 import type { ReadyMembers } from '../queues/ready-members.ts';
 import { SKIPS_MAX } from '../queues/selections.ts';
 import { SuspendedSearches } from '../queues/suspended-searches.ts';
@@ -258,6 +258,11 @@ export class Groups implements GroupDispatch {
 
   usePolicies(source: PolicySource): void {
     this.#context.policyOf = source;
+  }
+
+  /** Returns the policy that a queue will have if a client creates it. */
+  policyOfNew(name: string): QueuePolicy {
+    return this.#context.policyOf({ name });
   }
 
   consume(session: Session, consumer: Consumer): void {

@@ -7,11 +7,15 @@ import type { DeclaredQueue } from '../operations/declared-queue.ts';
 
 export type QueuePolicy = QueueSettingValues;
 
-/** Returns the present policy. It is called for each message. `queue`: null for a subscription that is not durable. */
-export type PolicySource = (queue: DeclaredQueue | null) => QueuePolicy;
+/**
+ * Returns the present policy. It is called for each message. `queue`: null for a subscription that is not durable, and only a name
+ * for a queue that is being created.
+ */
+export type PolicySource = (queue: DeclaredQueue | Pick<DeclaredQueue, 'name'> | null) => QueuePolicy;
 
 /** For a broker that knows no profile. */
-export const storedPolicy: PolicySource = (queue) => (queue === null ? QUEUE_DEFAULTS : settingsOf(queue));
+export const storedPolicy: PolicySource = (queue) =>
+  queue !== null && 'settings' in queue ? settingsOf(queue) : QUEUE_DEFAULTS;
 
 /** Keeps everything else of the queue. */
 export function withSettings(
