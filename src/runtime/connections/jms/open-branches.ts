@@ -94,6 +94,7 @@ export class OpenBranches {
   associate(xid: string, member: BranchMember, create: () => ClientTransaction): OpenBranch {
     const known = this.#open.get(xid);
     if (!this.#context.mayPropose('xaJoin')) known?.transaction.fail(FAILURES.format);
+    if (known?.members.has(member) === true) known.transaction.clientResets += 1;
     const branch = known ?? new OpenBranch(xid, member.client.owner.user, create());
     this.#open.set(xid, branch);
     branch.members.set(member, branch.associationsOf(member) + 1);

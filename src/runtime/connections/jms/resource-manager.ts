@@ -176,8 +176,9 @@ export class ResourceManager {
 
   /** A client redelivers its messages after a rollback, but may not learn of one that somebody else has asked for. */
   #dropStrayDeliveries({ members, transaction }: OpenBranch, by: BranchMember | null): void {
-    if (transaction.hasReceived && (by === null || !members.has(by)))
-      for (const member of members.keys()) member.reconnect();
+    if (!transaction.hasReceived || (by !== null && members.has(by))) return;
+    transaction.clientResets += 1;
+    for (const member of members.keys()) member.reconnect();
   }
 
   #confirmed(then: () => void): void {

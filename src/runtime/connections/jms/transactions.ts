@@ -49,6 +49,8 @@ export type UnsettledOutcome = Readonly<{
 export class ClientTransaction {
   /** OpenWire names it only with the first work. */
   session: ClientSession;
+  /** For XA: how often the client may have lost track of the messages so far, so that a rollback would not redeliver them. */
+  clientResets = 0;
   readonly #terms: ClientTransactionTerms | undefined;
   readonly #client: JmsClient;
   readonly #budget: MemoryBudget;

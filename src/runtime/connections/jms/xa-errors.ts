@@ -33,6 +33,9 @@ const inState = (state: string, remedy: string, code: keyof typeof XA): XaRefusa
 export const FAILURES = {
   interrupted: incomplete('a failover or a lost connection has interrupted it'),
   notEnded: incomplete('its transaction manager has not ended one of its sessions'),
+  hidden: incomplete(
+    'its client may not have redelivered the messages of an earlier branch that was rolled back',
+  ),
   format: refusal('LS_XA_FORMAT', 'illegalState'),
   xid: tooLarge(
     `its XID has more than ${LIMITS.xidBytes} bytes. Give the transaction manager a shorter name`,

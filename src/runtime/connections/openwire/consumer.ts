@@ -28,6 +28,7 @@ import { JmsConsumer, NOT_PROCESSED } from '../jms/consumer.ts';
 import type { Refusal } from '../jms/errors.ts';
 import type { LinkNode } from '../jms/link.ts';
 import type { ClientTransaction } from '../jms/transactions.ts';
+import { FAILURES } from '../jms/xa-errors.ts';
 import { annotationsFor, causeIn, failedIn, reasonFor } from './dead-letters.ts';
 import { Deliveries, type Delivery } from './deliveries.ts';
 import type { OpenWireHost } from './host.ts';
@@ -55,6 +56,18 @@ const sequenceAt = ({ seq, index }: OpId): number => (seq % 2 ** 32) * PER_ENTRY
 
 type Ack = CommandOf<'MessageAck'>;
 type Events = Readonly<{ accept: (consumer: Consumer) => void; end: (why: Refusal) => void }>;
+
+/**
+ * The client forgets a consumer's part in an XA branch when the branch is resumed, and never learns of an operator's rollback. It then
+ * redelivers nothing, and its next branch acknowledges those messages too. The rollback of that branch makes it redeliver them.
+ */
+function includesHidden({ ackType, transactionId, last }: Ack, named: readonly Delivery[]): boolean {
+  for (const delivery of named)
+    // The last one is what the program has just received.
+    if (ackType === ACK.redelivered || delivery.id.brokerSequence === last?.brokerSequence)
+      delivery.mayBeHidden = false;
+  return transactionId?.kind === 'XaTransactionId' && named.some(({ mayBeHidden }) => mayBeHidden);
+}
 
 export class Consumer extends JmsConsumer {
   readonly #host: OpenWireHost;
@@ -149,13 +162,17 @@ export class Consumer extends JmsConsumer {
     if (ack.ackType === ACK.delivered || this.#info.isBrowser) {
       this.#deliveries.passThrough(ack);
       // Only its answer to a message that its open transaction has had before a failover has no first one.
-      if (ack.first === null && this.#host.info.isReconnect) this.#pullAgain();
+      if (ack.first === null && this.#host.info.isReconnect) {
+        this.#deliveries.markHidden(ack.last);
+        this.#pullAgain();
+      }
       return true;
     }
     const { named, isComplete } = this.#deliveries.namedBy(ack);
     // A range can include the messages of a suspended branch, but its last message is certainly meant.
     const owner = named.at(-1)?.transaction ?? transaction;
     if (transaction !== null && owner !== transaction) return false;
+    if (includesHidden(ack, named)) transaction?.fail(FAILURES.hidden);
     for (const delivery of named) {
       const { unacked } = delivery;
       if (unacked === null || (delivery.transaction !== null && transaction !== null)) continue;
@@ -361,8 +378,10 @@ export class Consumer extends JmsConsumer {
   }
 
   #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction): void {
+    const { clientResets } = transaction;
     const reopen = (): boolean => {
       delivery.transaction = null;
+      delivery.mayBeHidden ||= transaction.clientResets > clientResets;
       return this.member !== null;
     };
     delivery.transaction = transaction;

@@ -20,6 +20,8 @@ export type Delivery = {
   isSeen: boolean;
   /** An acknowledgement may have meant it. */
   isInDoubt: boolean;
+  /** The client may still list it as consumed, without having learnt that its transaction was rolled back. */
+  mayBeHidden: boolean;
   /** The open transaction that has acknowledged it. */
   transaction: object | null;
 };
@@ -55,6 +57,7 @@ export class Deliveries {
       order: (this.#count += 1),
       isSeen: false,
       isInDoubt: false,
+      mayBeHidden: false,
       transaction: null,
       id,
       priority,
@@ -75,6 +78,12 @@ export class Deliveries {
   /** True if the consumer may have had this message before its client has reconnected. */
   mayBeFromEarlierConnection(id: MessageId | null): boolean {
     return this.#isReplayed && this.#find(id)?.isRedelivery === true;
+  }
+
+  /** Call this if the client has kept a redelivery from its program, which has had the message before. */
+  markHidden(id: MessageId | null): void {
+    const delivery = this.#find(id);
+    if (delivery !== null) delivery.mayBeHidden = true;
   }
 
   /** Takes the deliveries that it names, and all earlier ones, out of the prefetch. A browser is then done with them. */

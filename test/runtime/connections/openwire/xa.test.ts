@@ -531,6 +531,63 @@ describe('beside queues', () => {
   });
 });
 
+describe('a message that the client has not redelivered after a rollback', () => {
+  async function withTwo() {
+    const pair = await upgraded(await AmqpPair.start());
+    await pair.fill('orders', 'first', 'second');
+    const client = await XaClient.simulated(pair);
+    await client.consume('orders', 2);
+    /** The client acknowledges everything that it lists as consumed. */
+    const commitBoth = async (name: string): Promise<unknown> => {
+      const [xid, [first, second]] = [xidOf(name), client.messages];
+      client.begin(xid);
+      client.acknowledge(xid, second, { first: first.messageId, count: 2 });
+      await client.ask(xid, 'end');
+      return client.ask(xid, 'commit');
+    };
+    return { pair, client, commitBoth };
+  }
+
+  test('is not committed after its branch was resumed, until the client has redelivered it', async () => {
+    const { pair, client, commitBoth } = await withTwo();
+    const [first, second] = client.messages;
+    await client.work(X, { receives: [first] });
+    await client.work(X, { sends: REPLY });
+    await client.ask(X, 'rollback');
+    expect([await commitBoth('a'), await commitBoth('b'), pair.lengthOf('orders')]).toEqual([
+      COMMFAIL,
+      COMMFAIL,
+      2,
+    ]);
+    client.acknowledge(null, second, { ackType: ACK.redelivered, first: first.messageId, count: 2 });
+    expect([await commitBoth('c'), pair.lengthOf('orders')]).toEqual(['ok', 0]);
+  });
+
+  test("is not committed after an operator's rollback, until the program has received it", async () => {
+    const { pair, client, commitBoth } = await withTwo();
+    await client.prepare(X, { receives: client.messages.slice(0, 1) });
+    pair.server.amqp.xa.resolve(pair.server.broker.branches.get(X), 'rollback', null, () => undefined);
+    await pair.run(50);
+    expect(await commitBoth('before the connection ends')).toBe(COMMFAIL);
+    await pair.run(1_000);
+    client.tracked = [];
+    await client.failOver(pair);
+    await pair.run(2_000);
+    const [first] = client.messages;
+    client.acknowledge(null, first, { ackType: ACK.delivered, first: null });
+    expect([await commitBoth('a'), pair.lengthOf('orders')]).toEqual([COMMFAIL, 2]);
+    await client.work(Y, { receives: [first] });
+    expect([await client.ask(Y, 'commit'), pair.lengthOf('orders')]).toEqual(['ok', 1]);
+  });
+
+  test('costs no rollback if the branch was not resumed', async () => {
+    const { pair, client, commitBoth } = await withTwo();
+    await client.work(X, { receives: client.messages.slice(0, 1) });
+    await client.ask(X, 'rollback');
+    expect([await commitBoth('a'), pair.lengthOf('orders')]).toEqual(['ok', 0]);
+  });
+});
+
 describe("an operator's decision", () => {
   test.each([
     ['commit', 'rollback', HEURCOM],
