@@ -40,7 +40,7 @@ test('an operator lists, decides and forgets branches, and deletes no queue that
       code: 5,
       output: expect.stringMatching(`${X}.*LS_XA_QUEUE`),
     });
-  expect((await run('queue remove', 'orders', '--all', '--yes')).output).toContain('consumer');
+  expect((await run('queue remove', 'orders', '--all', '--yes')).output).toContain('transaction list');
   expect(await site.lengthOf('orders')).toBe(1);
 
   for (const more of [

@@ -139,8 +139,11 @@ export async function reportHolders(
     ...forwards.map((forward) => `lockstep forward resume ${forward}`),
     `lockstep queue resume ${quoteClientId(name)}`,
   ];
-  reportHeldMessages(
-    report,
-    holders.length === 0 ? undefined : ['To get at them, run:', ...new Set(steps)].join('\n  '),
-  );
+  const advice = [
+    ...(holders.length === 0 ? [] : [['To get at them, run:', ...new Set(steps)].join('\n  ')]),
+    ...(page?.queues.some((row) => row.name === name && row.inDoubt) === true
+      ? ['Those in doubt stay until their XA branch has ended: see `lockstep transaction list`']
+      : []),
+  ];
+  reportHeldMessages(report, advice.length === 0 ? undefined : advice.join('\n'));
 }
