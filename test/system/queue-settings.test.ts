@@ -33,6 +33,15 @@ test('a pair that is founded with queues has backoff, also for queues that come 
   expect((await pair.run('status', passive)).output.replace(/\s+/g, ' ')).toMatch(/orders: .*paused/i);
 });
 
+test('naming a queue with messages as a dead-letter queue gives a warning', async () => {
+  const { pair } = await protectedPair([QUEUES]);
+  await pair.run('pub --on', 'primary', ['$queue/orders', 'three pumps']);
+  const created = await queue(pair, 'create', 'jobs', '--dead-letter-queue', 'orders', '--yes');
+  expect(created.output).toContain('its 1 message counts as dead');
+  const second = await queue(pair, 'create', 'more', '--dead-letter-queue', 'orders');
+  expect(second).toMatchObject({ code: 0, output: expect.not.stringContaining('as dead') });
+});
+
 /** `released`: the program of release 0.4.0, for the secondary. */
 async function mixedPair(released: string, primaryLines = '') {
   const pair = await freshPair([QUEUES]);

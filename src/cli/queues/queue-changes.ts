@@ -85,6 +85,11 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${shellQuote(`$queue/${stripUnprintable(name)}`)}`,
   );
   printWarnings(report.warnings);
+  const target = page.queues.find((row) => row.name === flags.deadLetterQueue);
+  if (target !== undefined && target.messages > 0 && target.deadLetterQueue !== target.name)
+    printWarnings([
+      `${quoteClientId(target.name)} is now a dead-letter queue, so its ${countWithNoun(target.messages, 'message counts', 'messages count')} as dead. To undo that, use --reset deadLetterQueue`,
+    ]);
 }
 
 function printWarnings(warnings: readonly string[] = []): void {
