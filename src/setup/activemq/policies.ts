@@ -96,7 +96,7 @@ function discardsDeadLetters(context: ImportContext): boolean {
   const dropsAll = plugin.flag('dropAll') !== false;
   plugin.close(
     'differs',
-    `the pair keeps ${dropsAll ? 'failed messages' : 'failed and expired messages'} as dead letters. To limit them, set messagesMax for DLQ.* in queueSettings`,
+    `the pair keeps ${dropsAll ? 'failed messages' : 'failed and expired messages'} as dead letters. To limit them, set messagesMax and whenFull: dropOldest for their dead-letter queues in queueSettings`,
   );
   return dropsAll;
 }
