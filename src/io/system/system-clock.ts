@@ -1,5 +1,5 @@
 /** Time as this process sees it. `now` is the monotonic clock, so a change of the date does not affect it. */
-import { performance as nodePerformance } from 'node:perf_hooks';
+import { performance } from 'node:perf_hooks';
 import type { Cancel, Clock } from '../../base/index.ts';
 import { platform } from '../platform/index.ts';
 
@@ -12,7 +12,7 @@ export class SystemClock implements Clock {
   }
 
   idleMs(): number {
-    return nodePerformance.nodeTiming.idleTime;
+    return performance.nodeTiming.idleTime;
   }
 
   blockedMs(): number | null {
