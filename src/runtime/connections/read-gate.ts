@@ -42,7 +42,7 @@ export class ReadGate implements PacedProducer {
 
   get isPaced(): boolean {
     if (!this.#context.pacer.isPacing || this.#isExempt) return false;
-    return this.#messagesRead >= this.#granted && this.#handler.nextInput === 'message';
+    return this.#messagesRead() >= this.#granted && this.#handler.nextInput === 'message';
   }
 
   grant(messages: number): void {
@@ -60,7 +60,7 @@ export class ReadGate implements PacedProducer {
     this.#isExempt = isLast || (pacer.isPacing && this.#isBehind);
     this.#readFrom = traffic.messagesIn;
     handler.read();
-    const used = Math.min(this.#messagesRead, this.#granted);
+    const used = Math.min(this.#messagesRead(), this.#granted);
     this.#readFrom = null;
     pacer.accepted(used);
     this.#granted = handler.bufferedBytes === 0 ? 0 : this.#granted - used;
@@ -98,7 +98,7 @@ export class ReadGate implements PacedProducer {
     return (this.#handler.undelivered ?? 0) >= BEHIND_MESSAGES;
   }
 
-  get #messagesRead(): number {
+  #messagesRead(): number {
     return this.#readFrom === null ? 0 : this.#context.traffic.messagesIn - this.#readFrom;
   }
 

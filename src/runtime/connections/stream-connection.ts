@@ -145,7 +145,7 @@ export class StreamConnection implements Connection {
   }
 
   get isBacklogged(): boolean {
-    return this.#hasLeft || this.#isFull;
+    return this.#hasLeft || this.#isFull();
   }
 
   get isLeaving(): boolean {
@@ -157,24 +157,24 @@ export class StreamConnection implements Connection {
       this.#handler.mustWait ||
       this.#gate.isThrottled ||
       this.#gate.isPaced ||
-      this.#hasTooManyAnswers ||
+      this.#hasTooManyAnswers() ||
       this.#context.readQueue.shouldYield
     );
   }
 
   /** A subscriber gets more messages only when its acknowledgements are read, so they must not wait behind a crowd. */
-  get #lane(): Lane {
+  #lane(): Lane {
     return (this.#session ?? this.#handler).isReceiver === true ? 'express' : 'usual';
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     const { backlog } = this;
     this.#fullAt = backlog < this.#context.options.backlogSizeMax ? null : (this.#fullAt ?? backlog);
     return this.#fullAt !== null;
   }
 
-  get #hasTooManyAnswers(): boolean {
-    return this.#isFull && this.#stream.backlog() >= (this.#fullAt ?? 0) + ANSWER_BYTES_MAX;
+  #hasTooManyAnswers(): boolean {
+    return this.#isFull() && this.#stream.backlog() >= (this.#fullAt ?? 0) + ANSWER_BYTES_MAX;
   }
 
   /** Returns the handlers for the stream. */
@@ -207,7 +207,7 @@ export class StreamConnection implements Connection {
 
   read(): void {
     const { readQueue } = this.#context;
-    readQueue.submit(this.#readNow, this.#lane);
+    readQueue.submit(this.#readNow, this.#lane());
     if (readQueue.has(this.#readNow)) this.#pauseOrResume();
   }
 
@@ -226,7 +226,7 @@ export class StreamConnection implements Connection {
     this.#context.deliverReady();
     if (!this.#isOpen) return;
     if (this.#hasLeft && this.#isDone) return this.close({ type: 'lost' });
-    if (this.#context.readQueue.shouldYield) this.#context.readQueue.defer(this.#readNow, this.#lane);
+    if (this.#context.readQueue.shouldYield) this.#context.readQueue.defer(this.#readNow, this.#lane());
     this.#pauseOrResume();
   }
 
@@ -234,10 +234,10 @@ export class StreamConnection implements Connection {
     if (!this.#isOpen) return;
     this.#handler.deliver();
     this.#gate.delivered();
-    this.#slowConsumer.update(this.#isFull);
+    this.#slowConsumer.update(this.#isFull());
     // A backlog that is filled again and again never reports that it has drained.
-    if (this.#waitsForOutput && !this.#hasTooManyAnswers)
-      this.#context.readQueue.defer(this.#readNow, this.#lane);
+    if (this.#waitsForOutput && !this.#hasTooManyAnswers())
+      this.#context.readQueue.defer(this.#readNow, this.#lane());
   }
 
   claim(clientId: string): void {
@@ -349,9 +349,9 @@ export class StreamConnection implements Connection {
 
   #pauseOrResume(): void {
     if (!this.#isOpen || this.#isClosed) return;
-    this.#slowConsumer.update(this.#isFull);
+    this.#slowConsumer.update(this.#isFull());
     const { bufferedBytes, mustWait } = this.#handler;
-    this.#waitsForOutput = this.#hasTooManyAnswers;
+    this.#waitsForOutput = this.#hasTooManyAnswers();
     // Each of these reasons ends with a call of `read`, which resumes the stream.
     this.#hasUnread =
       bufferedBytes > 0 &&

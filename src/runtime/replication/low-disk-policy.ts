@@ -85,7 +85,7 @@ export class LowDiskPolicy {
 
   /** True if messages that would have to be stored are not accepted. */
   get isDiskFull(): boolean {
-    return this.#monitor.isShort || this.#isHeldByPeer;
+    return this.#monitor.isShort || this.#isHeldByPeer();
   }
 
   /** True if space may be short, and the next check will show whether it is. */
@@ -98,7 +98,7 @@ export class LowDiskPolicy {
     return !this.#monitor.isShort && this.#deps.hooks.isPeerShort();
   }
 
-  get #isHeldByPeer(): boolean {
+  #isHeldByPeer(): boolean {
     return this.#deps.needsPeer() && this.#deps.hooks.isPeerShort();
   }
 
@@ -136,7 +136,7 @@ export class LowDiskPolicy {
       return;
     }
     this.#peerShortSince ??= clock.now();
-    if (!this.#isHeldByPeer || clock.now() - this.#peerShortSince < PEER_LOW_DISK_TIMEOUT_MS) return;
+    if (!this.#isHeldByPeer() || clock.now() - this.#peerShortSince < PEER_LOW_DISK_TIMEOUT_MS) return;
     this.#peerShortSince = null;
     dropPeer(`the disk of its store has been short of space for ${PEER_LOW_DISK_TIMEOUT_MS / 1_000} s`);
   }

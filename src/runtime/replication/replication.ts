@@ -141,15 +141,15 @@ export class Replication {
     this.attempts = new CopyAttempts(replica, clock);
     this.#partial = new PartialCopy(replica);
     this.pipeline = {
-      propose: (op, done, client) => this.#claim?.gate.propose('propose', op, done, client),
-      proposeTogether: (ops, done) => this.#claim?.gate.proposeTogether(ops, done),
-      proposeExclusive: (...terms) => this.#claim?.gate.proposeExclusive(...terms),
-      proposeBatched: (op, done, client) => this.#claim?.gate.propose('proposeBatched', op, done, client),
-      proposeConnect: (op, done) => this.#claim?.gate.propose('proposeConnect', op, done),
-      proposeLater: (op, done) => this.#claim?.gate.propose('proposeLater', op, done),
-      flushPending: () => this.#claim?.batches.flushPending(),
-      idle: () => this.#claim?.idle() ?? Promise.resolve(),
-      pendingBytes: () => this.#claim?.pendingBytes ?? 0,
+      propose: (op, done, client) => this.#claim()?.gate.propose('propose', op, done, client),
+      proposeTogether: (ops, done) => this.#claim()?.gate.proposeTogether(ops, done),
+      proposeExclusive: (...terms) => this.#claim()?.gate.proposeExclusive(...terms),
+      proposeBatched: (op, done, client) => this.#claim()?.gate.propose('proposeBatched', op, done, client),
+      proposeConnect: (op, done) => this.#claim()?.gate.propose('proposeConnect', op, done),
+      proposeLater: (op, done) => this.#claim()?.gate.propose('proposeLater', op, done),
+      flushPending: () => this.#claim()?.batches.flushPending(),
+      idle: () => this.#claim()?.idle() ?? Promise.resolve(),
+      pendingBytes: () => this.#claim()?.pendingBytes ?? 0,
       isBehind: () => this.#checkpointer.isBehind() || (this.#lowDisk?.mayBeFull ?? false),
       isCongested: () => this.#leader?.isCongested ?? false,
       isDiskFull: () => this.#lowDisk?.isDiskFull ?? false,
@@ -162,7 +162,7 @@ export class Replication {
             clock,
             log: deps.log,
             hooks: deps.lowDisk,
-            needsPeer: () => this.#claim?.needsPeer ?? false,
+            needsPeer: () => this.#claim()?.needsPeer ?? false,
             pendingBytes: () => this.pipeline.pendingBytes(),
             unsaved: () => this.#checkpointer.unsavedBytes,
             saveSpace: () => {
@@ -214,7 +214,7 @@ export class Replication {
 
   /** First the proposers are answered (a publisher gets its acknowledgement), then subscribers are served. */
   applied(entry: Entry, outcomes: readonly OpOutcome[]): void {
-    this.#claim?.applied(entry, outcomes);
+    this.#claim()?.applied(entry, outcomes);
     this.#checkpointer.applied(entry.bytes.length);
     this.#lowDisk?.taken(entry.bytes.length);
     this.#emitApplied();
@@ -222,7 +222,8 @@ export class Replication {
 
   /** No client may learn the result of an entry that has another one in a required store (rule Repair). */
   diverged(): void {
-    if (this.#claim !== null && (this.#claim.needsPeer || !this.replica.integrity.isUsable))
+    const claim = this.#claim();
+    if (claim !== null && (claim.needsPeer || !this.replica.integrity.isUsable))
       void this.writes.stall('an entry needs a damaged part of the store');
     this.#leader?.diverged();
     this.reviewRepair();
@@ -239,7 +240,7 @@ export class Replication {
   }
 
   #emitApplied(): void {
-    if (this.#claim !== null) this.#deps.hooks.applied();
+    if (this.#claim() !== null) this.#deps.hooks.applied();
   }
 
   /** Null unless this server has a claim. */
@@ -247,7 +248,7 @@ export class Replication {
     return this.#leader;
   }
 
-  get #claim(): ClaimWriter | null {
+  #claim(): ClaimWriter | null {
     return this.#leader?.writer ?? null;
   }
 
@@ -307,7 +308,7 @@ export class Replication {
    * the claim again. Returns false if this journal is missing more than that, or has diverged.
    */
   async appendStopNoteEntries(end: JournalEnd): Promise<boolean> {
-    if (this.#claim !== null || this.#follower !== null || this.#nextSession !== null) return false;
+    if (this.#claim() !== null || this.#follower !== null || this.#nextSession !== null) return false;
     const isSame = await appendJournalEnd(this.replica, end);
     if (isSame) await this.#reserveClaim();
     return isSame;
@@ -318,7 +319,7 @@ export class Replication {
    * applied.
    */
   async openEpoch(settings: ClaimSettings): Promise<void> {
-    assert(this.#claim === null, 'one claim at a time');
+    assert(this.#claim() === null, 'one claim at a time');
     this.replica.ownEpochs.add(settings.epoch);
     this.#leader = new Leader(this.#leaderDeps, settings);
     await this.#leader.writer.begin();
@@ -330,7 +331,7 @@ export class Replication {
    */
   allOpened(): Promise<void> {
     // A claim that has ended never opens.
-    return this.#claim?.opened ?? new Promise(() => undefined);
+    return this.#claim()?.opened ?? new Promise(() => undefined);
   }
 
   closeEpoch(): void {

@@ -62,7 +62,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       obeysPrefetchMax: options.obeysPrefetchMax === true,
       takesDirect: options.mode === 'acknowledge' ? options.takesDirect : undefined,
       hasCapacity: () =>
-        this.#untaken < options.credit() &&
+        this.#untaken() < options.credit() &&
         this.#untakenBytes < UNTAKEN_BYTES_MAX &&
         options.untaken?.isFull() !== true,
       fits: ({ message }) => options.fits(message),
@@ -77,7 +77,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   get isDrained(): boolean {
-    return this.#isDrained && this.#untaken === 0;
+    return this.#isDrained && this.#untaken() === 0;
   }
 
   get undelivered(): number {
@@ -127,7 +127,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
         unacked.owner.requeue(unacked, null);
       }
     // A presettled message may have been purged before it arrived here.
-    if (this.#untaken === 0) this.#addUntaken(-this.#untakenBytes);
+    if (this.#untaken() === 0) this.#addUntaken(-this.#untakenBytes);
     this.#isDrained = false;
     groups.offer(this);
     groups.awaitDrain(
@@ -135,7 +135,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       isDraining
         ? () =>
             (this.#isDrained =
-              this.#untaken === 0 &&
+              this.#untaken() === 0 &&
               this.#options.credit() > 0 &&
               !groups.isBusy(group.dispatcher) &&
               group.dispatcher.hasNothingFor(this))
@@ -209,7 +209,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   /** Number of messages that are assigned to the consumer and that it has not taken. */
-  get #untaken(): number {
+  #untaken(): number {
     const { waiting, pending } = this.groupDeliveries;
     return waiting + pending + this.pendingQos0.length;
   }

@@ -122,7 +122,7 @@ export class Group implements DispatchableGroup {
 
   /** The subscription of a member. */
   subscriptionOf(member: GroupMember): Subscription {
-    return required(this.#members.get(member), `the subscription of a member of ${this.#text}`);
+    return required(this.#members.get(member), `the subscription of a member of ${this.#text()}`);
   }
 
   /**
@@ -227,7 +227,7 @@ export class Group implements DispatchableGroup {
 
   restoreDurable(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
     const isNeeded = 'declared' in stored || this.#reliableMembers.durable > 0 || queue.length > 0;
-    assert(isNeeded, `the stored queue of ${this.#text} is needed`);
+    assert(isNeeded, `the stored queue of ${this.#text()} is needed`);
     if ('declared' in stored) this.filter = filterOf(stored.declared);
     this.#durable = new DurableGroup(stored, queue, {
       checkpoints: this.#context.checkpoints,
@@ -240,7 +240,7 @@ export class Group implements DispatchableGroup {
 
   /** The replicated queue, if it refuses new messages while it is full; otherwise null. */
   get refusingQueue(): DurableGroup | null {
-    const durable = this.#acceptingQueue;
+    const durable = this.#acceptingQueue();
     return durable?.bounds.whenFull === 'refuse' ? durable : null;
   }
 
@@ -264,7 +264,7 @@ export class Group implements DispatchableGroup {
     // Such messages keep the buffers of sockets in memory, and no checkpoint follows them.
     if (message.opId === NO_OP_ID && this.#local.queue.next - this.#compactThrough >= VIEWS_MAX)
       this.compact();
-    const durable = this.#acceptingQueue;
+    const durable = this.#acceptingQueue();
     const source = durable?.source ?? this.#local;
     const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
     if (limits === 'overfill' && durable !== null && bounds.whenFull === 'refuse') {
@@ -396,11 +396,11 @@ export class Group implements DispatchableGroup {
   }
 
   /** The durable queue; null if it takes no new messages. */
-  get #acceptingQueue(): DurableGroup | null {
+  #acceptingQueue(): DurableGroup | null {
     return this.isRetired ? null : this.#durable;
   }
 
-  get #text(): string {
+  #text(): string {
     return subscriptionKey(this.names);
   }
 

@@ -84,7 +84,7 @@ export class Cursor {
     const { queue, priorities } = this.#source;
     return (
       (this.#groups?.held.size ?? 0) === 0 &&
-      this.#levels.every(
+      this.#levels().every(
         (priority) => this.#unreadOf(priority).first >= Math.min(queue.next, priorities.throughOf(priority)),
       )
     );
@@ -92,12 +92,12 @@ export class Cursor {
 
   /** It has read all messages below this number. */
   get position(): number {
-    return Math.min(...this.#levels.map((priority) => this.#unreadOf(priority).first));
+    return Math.min(...this.#levels().map((priority) => this.#unreadOf(priority).first));
   }
 
   /** Marks all messages below this number as read. */
   skipTo(number: number): void {
-    for (const priority of this.#levels) this.#unreadOf(priority).advance(number);
+    for (const priority of this.#levels()) this.#unreadOf(priority).advance(number);
   }
 
   /** Returns the first message that a candidate may have; null if there is none now. `now`: pair time (ms). */
@@ -189,12 +189,12 @@ export class Cursor {
       this.#unreadOf(priority).skip(this.#source.priorities.throughOf(priority), number);
   }
 
-  get #levels(): readonly number[] {
+  #levels(): readonly number[] {
     return this.#reader.isPrioritized ? this.#source.priorities.levels : DEFAULT_ONLY;
   }
 
   #firstUnread(now: number): QueuedMessage | null {
-    for (const priority of this.#levels) {
+    for (const priority of this.#levels()) {
       const queued = this.#firstOf(priority, now);
       if (queued !== null) return queued;
     }

@@ -142,8 +142,8 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   get undelivered(): number {
-    const { undelivered, backoff } = this.#source;
-    return this.#isStopped ? 0 : Math.max(undelivered - backoff.count - backoff.heldBack, 0);
+    const { undelivered, backoff } = this.#source();
+    return this.#isStopped() ? 0 : Math.max(undelivered - backoff.count - backoff.heldBack, 0);
   }
 
   /** Even if the message is gone, the member must offer its capacity again. */
@@ -259,7 +259,7 @@ export class Dispatcher implements DeliveryOwner {
    */
   dispatch(now: number): boolean {
     this.#dispatchedAt = now;
-    const source = this.#source;
+    const source = this.#source();
     if (this.#settlements.requeueNext() || this.#restoreWait(source) || source.stepWaits(now)) return true;
     if (this.#direct?.isReturning === true) return false;
     if ((this.#direct?.dueAt ?? Infinity) <= now) this.storeDirect();
@@ -270,7 +270,7 @@ export class Dispatcher implements DeliveryOwner {
       source.bounds?.lower();
       this.#context.hasOps(this);
     }
-    const delayedTo = this.#isStopped ? Infinity : source.delays.dueAt;
+    const delayedTo = this.#isStopped() ? Infinity : source.delays.dueAt;
     const dueAt = Math.min(
       delayedTo,
       this.#lowersAt,
@@ -285,20 +285,20 @@ export class Dispatcher implements DeliveryOwner {
   /** Gives a message that is not stored to the next member in turn. Returns false if it must be stored instead. */
   deliverDirect(message: Message, now: number): boolean {
     const { plain, areAllPlain } = this.#selections;
-    const { undelivered, waiting } = this.#source;
+    const { undelivered, waiting } = this.#source();
     const isInOrder =
       undelivered + this.#group.local.queue.length === 0 &&
       waiting === null &&
       !this.#settlements.isRequeuing &&
       this.#direct?.isReturning !== true &&
       this.#lastAttempts?.isIdle !== false;
-    if (!isInOrder || !areAllPlain || this.#isStopped) return false;
+    if (!isInOrder || !areAllPlain || this.#isStopped()) return false;
     this.#dispatchedAt = now;
     const next = this.#nextAssignment(plain, { message, qos: 1 }, null, false);
     if (next === null || !takesDirect(next.member)) return false;
     const unacked = new UnackedDelivery(
       { owner: this, member: next.member, delivery: next.delivery, isRedelivery: false, stage: 'direct' },
-      this.#source,
+      this.#source(),
     );
     (this.#direct ??= new DirectDeliveries()).add(unacked);
     this.#takeTurn(plain, next);
@@ -372,7 +372,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** The limit at which later messages wait too; null if none is reached. */
   get limitReached(): Readonly<{ name: keyof DispatchLimits; count: number }> | null {
-    const { limits, holding, hasTooManyWaiting } = this.#source;
+    const { limits, holding, hasTooManyWaiting } = this.#source();
     if (hasTooManyWaiting) return { name: 'waiting', count: limits.waiting };
     if ([...holding].some(({ isAtLimit }) => isAtLimit)) return { name: 'held', count: limits.held };
     return this.#oversized.size >= limits.oversized ? { name: 'oversized', count: limits.oversized } : null;
@@ -389,7 +389,7 @@ export class Dispatcher implements DeliveryOwner {
   takeOps(mayPropose: MayPropose, now: number): readonly Op[] {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
-    const { bounds } = this.#source;
+    const { bounds } = this.#source();
     const ops = this.#direct?.takeOps(group) ?? [];
     if (bounds?.hasOp === true) ops.unshift(bounds.takeOp());
     for (const [{ clientId }, numbers] of this.#transfers)
@@ -405,13 +405,13 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   onBoundsCommitted(): void {
-    if (this.#source.bounds?.hasOp === true) this.#context.hasOps(this);
+    if (this.#source().bounds?.hasOp === true) this.#context.hasOps(this);
     this.onMessageAdded();
   }
 
   /** Call this when the group has a new message. */
   onMessageAdded(): void {
-    const mayResume = this.#lastAttempts?.isIdle === false || this.#source.waiting !== null;
+    const mayResume = this.#lastAttempts?.isIdle === false || this.#source().waiting !== null;
     if (this.#selections.mayHaveCandidates || mayResume) this.#context.busy(this);
   }
 
@@ -473,7 +473,7 @@ export class Dispatcher implements DeliveryOwner {
     selection.search = 'open';
     if (candidates.size === 0 && this.#canWaitUnread) return false;
     // A browser also shows the messages that were delivered directly before it came.
-    if (selection.isBrowser ? this.#direct?.isStoring === true : this.#isStopped) {
+    if (selection.isBrowser ? this.#direct?.isStoring === true : this.#isStopped()) {
       if (!selection.isBrowser) selection.search = 'exhausted';
       return false;
     }
@@ -550,25 +550,25 @@ export class Dispatcher implements DeliveryOwner {
 
   /** The bounds of an empty queue are committed with its next message at the latest, which then need not wait for them. */
   #prepareBounds(): void {
-    const { bounds, queue } = this.#source;
+    const { bounds, queue } = this.#source();
     this.#lowersAt = Infinity;
     if (queue.length === 0) bounds?.admit(queue.next, DEFAULT_PRIORITY, 0);
     if (bounds?.hasOp === true) this.#context.hasOps(this);
   }
 
-  get #source(): DispatchQueue<UnackedDelivery> {
+  #source(): DispatchQueue<UnackedDelivery> {
     return this.#group.durable?.source ?? this.#group.local;
   }
 
   /** True if only browsers get messages: the queue is paused, or none may pass those that wait for their redelivery. */
-  get #isStopped(): boolean {
+  #isStopped(): boolean {
     const terms = this.#group.declared?.terms;
-    const { waiting } = this.#source;
+    const { waiting } = this.#source();
     if (terms?.isPaused === true || waiting === null) return terms?.isPaused === true;
     return (
       this.#group.policy.keepOrder ||
       (waiting.retries.size > 0 && this.#members.all.size <= 1) ||
-      this.#source.hasTooManyWaiting
+      this.#source().hasTooManyWaiting
     );
   }
 
@@ -589,7 +589,7 @@ export class Dispatcher implements DeliveryOwner {
     const { qos } = this.#group.subscriptionOf(member);
     if (!consumer.hasCapacity(qos)) return member.groupDeliveries?.addBlocked(this, qos);
     this.#newcomers?.delete(member);
-    this.#source.addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
+    this.#source().addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
   }
 
   #onNothingAvailable(selection: CursorReader): void {

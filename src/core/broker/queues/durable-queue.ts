@@ -148,7 +148,7 @@ export class DurableQueue implements MessageQueue {
     let at = Math.max(number, this.#first);
     const { damage } = this.#checkpoints;
     this.#mayDiffer();
-    while (at < this.#next && !this.#isEmpty) {
+    while (at < this.#next && !this.#isEmpty()) {
       const page = this.#seek(at);
       if (page === null) break;
       const paged = page.after(at);
@@ -182,7 +182,7 @@ export class DurableQueue implements MessageQueue {
     if (number >= page.freshFrom) this.#checkpoints.untrackUnstored(paged);
     else if (paged.isShared) this.#checkpoints.bodies.release(paged.opId);
     if (!isOldest || page.live === 0) this.#markChanged(page);
-    if (this.#isEmpty && page.isStored && this.#hasMoreThan(page)) this.#miscounted();
+    if (this.#isEmpty() && page.isStored && this.#hasMoreThan(page)) this.#miscounted();
     if (page.live === 0 && page.isStored) {
       page.isStored = false;
       this.#emptied.push(page.from);
@@ -199,7 +199,7 @@ export class DurableQueue implements MessageQueue {
     // The checkpoint tracker deletes the stored pages little by little. Messages on changed pages are removed now.
     for (const page of this.#changed) for (const { number } of page.messages()) this.remove(number);
     this.#dropEmptied();
-    if (!this.#isEmpty) this.#checkpoints.orphanPages(this.opId, this.#first);
+    if (!this.#isEmpty()) this.#checkpoints.orphanPages(this.opId, this.#first);
     if (this.#wasStored) this.#checkpoints.drop(stateKey('counter', this.opId));
     this.#subtract(this.#length, this.#bytes);
     this.#forgetDamage();
@@ -290,7 +290,7 @@ export class DurableQueue implements MessageQueue {
 
   /** Moves `#first` to the oldest message, as far as the pages in memory show it. */
   #advanceHead(): void {
-    if (this.#isEmpty) {
+    if (this.#isEmpty()) {
       this.#first = this.#next;
       for (const page of this.#pages) this.#discardPage(page);
       this.#pages = [];
@@ -451,7 +451,7 @@ export class DurableQueue implements MessageQueue {
 
   /** True if `findDamaged` may find more than what only a check would. */
   get mayBeDamaged(): boolean {
-    return !this.#isEmpty && (this.#damaged !== null || this.#checkpoints.bodies.damaged.size > 0);
+    return !this.#isEmpty() && (this.#damaged !== null || this.#checkpoints.bodies.damaged.size > 0);
   }
 
   /** Reads all pages, to count their messages and to find the damaged ones. Yields the size of each page. */
@@ -551,7 +551,7 @@ export class DurableQueue implements MessageQueue {
     return (this.#damaged ??= new DamagedMessages());
   }
 
-  get #isEmpty(): boolean {
+  #isEmpty(): boolean {
     return this.#length === 0 && this.#damaged?.isLengthUnknown !== true;
   }
 

@@ -85,7 +85,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   }
 
   protected get isWaiting(): boolean {
-    if (this.#pauses > 0 || this.#afterSends !== null || this.#hasTooManySends) return true;
+    if (this.#pauses > 0 || this.#afterSends !== null || this.#hasTooManySends()) return true;
     // A client that has closed only its own side still gets its answers.
     return this.connection.isLeaving && this.bufferedBytes === 0 && ![...this.#queues].every(UNTIL.mayBeLeft);
   }
@@ -132,9 +132,9 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     for (let mayGoOn = true; mayGoOn;) {
       const failure = orRefusal(() => this.#handleAll());
       if (failure instanceof Refusal) this.fail(failure);
-      const wasFull = this.#hasTooManySends;
+      const wasFull = this.#hasTooManySends();
       this.#flush();
-      mayGoOn = this.#runIfDue() || (wasFull && !this.#hasTooManySends);
+      mayGoOn = this.#runIfDue() || (wasFull && !this.#hasTooManySends());
     }
     this.#isReading = false;
     const blocked = this.#whyNotRead();
@@ -269,7 +269,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     if (!this.#isReading && this.connection.isOpen) this.connection.read();
   }
 
-  get #hasTooManySends(): boolean {
+  #hasTooManySends(): boolean {
     const queue = this.#lastQueue;
     // Requests for receipts wait there too.
     return (
@@ -281,7 +281,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
 
   #whyNotRead(): string | null {
     const queue = this.#lastQueue;
-    const isCause = queue !== null && (this.#hasTooManySends || this.#afterSends?.isDue(queue) === false);
+    const isCause = queue !== null && (this.#hasTooManySends() || this.#afterSends?.isDue(queue) === false);
     return isCause ? (queue.obstacle?.text ?? null) : null;
   }
 
