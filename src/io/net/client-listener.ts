@@ -183,7 +183,7 @@ export class ClientListener implements Listener {
   }
 
   async close(): Promise<void> {
-    const server = this.#server;
+    const [server, wasOpen] = [this.#server, this.#events !== null];
     this.#server = null;
     this.#events = null;
     for (const socket of this.#waiting ?? []) socket.resetAndDestroy();
@@ -192,10 +192,13 @@ export class ClientListener implements Listener {
     for (const socket of this.#sockets) socket.destroy();
     if (server === null) return;
     // If a server were closed before its port is bound, it would bind the port afterwards.
-    const isBound = await this.#opening.then(
-      () => true,
-      () => false,
-    );
+    // An open one closes within this call, which resets the connections that it has not accepted yet.
+    const isBound =
+      wasOpen ||
+      (await this.#opening.then(
+        () => true,
+        () => false,
+      ));
     if (isBound) await new Promise<void>((resolve) => server.close(() => resolve()));
   }
 

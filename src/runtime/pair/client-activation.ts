@@ -134,8 +134,9 @@ export class ClientActivation {
     replication.closeEpoch();
     if (this.#serving === null) return;
     this.#serving = null;
-    this.#setTakesClients(false);
+    // The floating addresses go with `takesClients`, and no client would learn of a connection that ends after them.
     run(clients.close(why, successor()));
+    this.#setTakesClients(false);
   }
 
   /** Rejects only with unexpected errors. */

@@ -3,6 +3,7 @@
  *
  * @module-tag slow
  */
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
@@ -265,6 +266,14 @@ test('a port that was bound and is closed turns away who waited', async () => {
   await under.listener.close();
   await isGone;
   expect(under.listener.port).toBe(null);
+});
+
+test('an open port is closed when `close` returns, so that a floating address can go', async () => {
+  const under = await openPort(KINDS[0] ?? expect.fail());
+  const dial = `require('node:net').connect(${under.port}, '127.0.0.1', process.exit).on('error', ({ code }) => console.log(code))`;
+  const closed = under.listener.close();
+  expect(execFileSync(process.execPath, ['-e', dial], { encoding: 'utf8' })).toContain('ECONNREFUSED');
+  await closed;
 });
 
 test('an address that is not this machine’s has its own code', async () => {

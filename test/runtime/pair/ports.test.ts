@@ -44,6 +44,21 @@ test('a switchover to a server that does not get its port ends where it began (C
   expect(pair.ended).toEqual([]);
 });
 
+test('a switchover closes the ports before the floating addresses may go', async () => {
+  const pair = await TestPair.startProtected();
+  const { connections, pair: driver } = pair.primary.server;
+  const close = connections.close.bind(connections);
+  const tookClients: boolean[] = [];
+  connections.close = (...terms) => {
+    tookClients.push(driver.takesClients);
+    return close(...terms);
+  };
+  driver.requestSwitchover('test');
+
+  await pair.waitForStates('PASSIVE/ACTIVE', 5_000);
+  expect(tookClients[0]).toBe(true);
+});
+
 test('who connects while a claim is under way is served by it (Claim)', async () => {
   const pair = await TestPair.startProtected();
   pair.share.slow('secondary', 20);
