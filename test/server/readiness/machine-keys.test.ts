@@ -19,6 +19,7 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['services.*.topic', 'services.*.needs', 'registry.name', 'mail.user', 'mail.from'],
     ...['triggers.*.email.*', 'triggers.*.webhook.text', 'triggers.*.message.*'],
     ...['amqp.xaRecoveryUsers', 'queues.*.from', 'virtualTopics.*.prefixes'],
+    ...['queues.*.deadLetterQueue', 'queueSettings.*.deadLetterQueue'],
     ...[
       'forwards.*.from',
       'forwards.*.topic',

@@ -28,6 +28,7 @@ function server(
   const letter = { queue: 'forward/cloud', why: 'no number', at: 1_000_000 };
   const message = { content: asDeadLetter(content as never, letter) };
   const queues = {
+    deadLetterQueues: { ownOf: (name: string) => `DLQ.${name}` },
     get: (name: string) =>
       name === 'DLQ.forward/cloud'
         ? { queue: { from: (number: number) => (number === 0 ? { number, message } : null) } }
