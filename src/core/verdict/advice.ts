@@ -98,7 +98,7 @@ function todoOf(input: AdviceInput, problems: readonly SubjectFacts[]): string {
   }
   if (salvage !== undefined) return `${salvage.todo}.`;
   if (forced !== undefined)
-    return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}.`;
+    return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}, unless that was replaced.`;
   const next = steps[0]?.todo;
   if (next !== undefined) return `${next}.${lists === '' ? '' : ` Also check ${lists}.`}`;
   return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
