@@ -1,6 +1,8 @@
 /**
  * Bugs in checkpoints and in committed entries, on one server of a simulated pair and on both.
  * Source: PROTOCOL.md §2 Repair, Halt, Cut.
+ *
+ * @module-tag slow
  */
 import { describe, expect, test } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';

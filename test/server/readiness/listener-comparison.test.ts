@@ -1,4 +1,8 @@
-/** Which differences between the listeners of two servers would turn clients away. Source: docs/operate/status.md. */
+/**
+ * Which differences between the listeners of two servers would turn clients away. Source: docs/operate/status.md.
+ *
+ * @module-tag slow
+ */
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';

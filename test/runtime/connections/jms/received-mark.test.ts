@@ -1,4 +1,8 @@
-/** A program sends a received message again, with the same duplicate ID or with another. */
+/**
+ * A program sends a received message again, with the same duplicate ID or with another.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { required } from '../../../../src/base/index.ts';
 import { ACK, type OpenWireMessage } from '../../../../src/core/openwire/index.ts';

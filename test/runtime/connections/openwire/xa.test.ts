@@ -1,4 +1,8 @@
-/** XA over OpenWire, with a simulated pair. Source: docs/clients/xa.md. */
+/**
+ * XA over OpenWire, with a simulated pair. Source: docs/clients/xa.md.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../../../src/base/index.ts';
 import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
