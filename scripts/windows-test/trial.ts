@@ -125,12 +125,19 @@ async function checkFlushes(pair: Pair, messages: Messages): Promise<void> {
   }
 }
 
+/** Skips a directory that the server removes meanwhile, such as that of its warm-up. */
+async function pathsBelow(directory: string): Promise<string[]> {
+  const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
+  const paths = entries.map(async (entry) => {
+    const path = join(directory, entry.name);
+    return entry.isDirectory() ? pathsBelow(path) : [path];
+  });
+  return (await Promise.all(paths)).flat();
+}
+
 /** Opens all files below a directory, as a backup program does. Returns a function that closes them. */
 async function openFiles(directory: string): Promise<() => Promise<unknown>> {
-  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
-  const opened = await Promise.allSettled(
-    entries.filter((entry) => entry.isFile()).map((entry) => open(join(entry.parentPath, entry.name))),
-  );
+  const opened = await Promise.allSettled((await pathsBelow(directory)).map((path) => open(path)));
   const files = opened.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
   assert(files.length > 0, `no file in ${directory} can be read`);
   return () => Promise.all(files.map((file) => file.close()));
