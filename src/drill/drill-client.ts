@@ -73,9 +73,9 @@ export class DrillClient {
     return { acknowledged: this.#acknowledged.size, delivered };
   }
 
-  /** Returns the longest time between two acknowledgements since the last call, in milliseconds. */
+  /** Returns the longest wait for an acknowledgement since the last call, in milliseconds. The current wait counts too. */
   takeGap(): number {
-    const gap = Math.round(this.#gap);
+    const gap = Math.round(Math.max(this.#gap, performance.now() - this.#lastAt));
     this.#gap = 0;
     return gap;
   }

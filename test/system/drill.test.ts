@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
+import { freePort } from '../support/free-ports.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
@@ -71,4 +72,12 @@ test('no server is killed that nothing would start again, and no drill begins on
   await pair.waitForState(active, 'STANDALONE');
   expect((await pair.run('drill --on', active)).output).toMatch(/not protected.*LS_CLI_DRILL/);
   expect(await pair.state(active)).toBe('STANDALONE');
+});
+
+test("a drill reports the wait of a client that can't reach the other server", async () => {
+  const { pair, active } = await protectedPair();
+  const { output } = await pair.run('drill --on', active, ['--set', `peer.clientPort=${await freePort()}`]);
+  const [, waited] = /is active\. The test client waited (\d+) ms/.exec(output) ?? [];
+  // The drill publishes for a second before it reports.
+  expect(Number(waited), output).toBeGreaterThan(900);
 });
