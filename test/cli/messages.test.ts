@@ -1,10 +1,35 @@
 /** The input of `lockstep pub` and `lockstep sub`, as people type it. */
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { parseEndpoints } from '../../src/cli/messages/endpoints.ts';
+import { endpointsOf, parseEndpoints } from '../../src/cli/messages/endpoints.ts';
 import { linesOf } from '../../src/cli/messages/split-lines.ts';
 import { createProgram } from '../../src/cli/commands.ts';
 import { parseDuration } from '../../src/cli/terminal/duration.ts';
+import { loadProfile, projectDirectory } from '../../src/profile/index.ts';
+
+test.each([
+  ['other', '', 'other:1884'],
+  ['other', 'for-clients', 'for-clients:1884'],
+  ['127.0.0.1', 'localhost', 'localhost:1884'],
+  ['container', 'localhost', 'localhost:1884 container:1884'],
+])(
+  'with peer.host %s and peer.clientHost "%s", the other server is tried at %s',
+  async (host, clientHost, tried) => {
+    const profile = await loadProfile({
+      ...{ server: 'primary', home: projectDirectory, purpose: 'look' },
+      file: join(projectDirectory, 'profiles/haprofile1/primary/peer.yaml'),
+      sets: [
+        'pair.secret=a-secret-of-the-tests-0123456789',
+        `peer.host=${host}`,
+        `peer.clientHost=${clientHost}`,
+        'peer.clientPort=1884',
+      ],
+    });
+    const [, ...others] = endpointsOf(profile, {}) ?? [];
+    expect(others.map(({ name }) => name).join(' ')).toBe(tried);
+  },
+);
 
 test.each([
   ['a,b:1884', 'a:1883 b:1884'],

@@ -2,7 +2,13 @@
 import { isIPv6 } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { ServerEndpoint } from '../../client/index.ts';
-import { parseHostAndPort, hostAndPortText, type HostAndPort, type Profile } from '../../profile/index.ts';
+import {
+  isLoopbackHost,
+  parseHostAndPort,
+  hostAndPortText,
+  type HostAndPort,
+  type Profile,
+} from '../../profile/index.ts';
 import { reachableHost } from '../target-options.ts';
 
 const [MQTT_PORT, MQTTS_PORT] = [1883, 8883];
@@ -32,12 +38,12 @@ export function endpointsOf(
   if (!own.enabled) return null;
   // A listener on all addresses also has that of the admin port, which the certificates of `lockstep init` contain.
   const hasAdminHost = own.host === '::' || (own.host === '0.0.0.0' && !isIPv6(admin.host));
+  const otherHosts = [peer.clientHost === '' ? peer.host : peer.clientHost];
+  // Containers on one machine publish their ports on its localhost, which is not the localhost inside of them.
+  if (isLoopbackHost(peer.clientHost) && !isLoopbackHost(peer.host)) otherHosts.push(peer.host);
   return [
     { host: reachableHost(hasAdminHost ? admin.host : own.host), port: own.port },
-    {
-      host: peer.clientHost === '' ? peer.host : peer.clientHost,
-      port: isSecure ? peer.clientMqttsPort : peer.clientPort,
-    },
+    ...otherHosts.map((host) => ({ host, port: isSecure ? peer.clientMqttsPort : peer.clientPort })),
   ].map((address) => endpointAt(address, isSecure ? tls : null, own.proxyProtocol === 'required'));
 }
 
