@@ -10,31 +10,33 @@ import type { Checker, CheckerView } from './checker.ts';
 /** A delivery can wait for a few commits, and for a turn. Both limits must be passed. */
 const WAIT_MAX = { commits: 10, ms: 1_000 } as const;
 
-type Waiting = Readonly<{ member: GroupMember; number: number; since: number }> & { commits: number };
+/** `lastSeq`: the commits up to it don't count, because any number of them can be on a slow line already. */
+type Start = Readonly<{ since: number; lastSeq: number }>;
+type Waiting = Start & Readonly<{ member: GroupMember; number: number }> & { commits: number };
 
 export function consumersServed({ pair }: CheckerView): Checker {
   const waitingAt = new WeakMap<ServerCore, Waiting | null>();
   return {
     guarantee: 'an available message goes to a consumer that has credit',
-    onCommit: (server) => {
+    onCommit: (server, { seq }) => {
       const group = server.connections.isDraining ? null : server.broker.groups.queue(MIXED_QUEUE);
       const [previous, now] = [waitingAt.get(server), pair.clock.now()];
       const waiting =
         previous && group !== null && isDue(group, previous.member, previous.number)
           ? previous
-          : group && firstDue(group, now);
+          : group && firstDue(group, { since: now, lastSeq: server.replication.replica.lastSeq });
       waitingAt.set(server, waiting);
-      if (waiting === null || (waiting.commits += 1) < WAIT_MAX.commits || now - waiting.since < WAIT_MAX.ms)
-        return null;
+      if (waiting === null || seq <= waiting.lastSeq) return null;
+      if ((waiting.commits += 1) < WAIT_MAX.commits || now - waiting.since < WAIT_MAX.ms) return null;
       return `message ${waiting.number} of ${MIXED_QUEUE} is available, but ${waiting.member.clientId} does not get it`;
     },
   };
 }
 
-function firstDue(group: Group, since: number): Waiting | null {
+function firstDue(group: Group, start: Start): Waiting | null {
   for (const { number } of group.durable?.queue.since(0) ?? [])
     for (const [member] of group.members)
-      if (isDue(group, member, number)) return { member, number, since, commits: 0 };
+      if (isDue(group, member, number)) return { ...start, member, number, commits: 0 };
   return null;
 }
 
