@@ -172,7 +172,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         );
     },
   );
-  const queueMeter = new QueueMeter({ broker, connections, clock });
+  const queueMeter = new QueueMeter({ broker, connections, guard, clock });
   const historyReplication = new HistoryReplication({
     ...{ rpc, clock },
     history: queueMeter.history,

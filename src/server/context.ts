@@ -103,7 +103,7 @@ export type ServerContext = Pick<
     openLineProbe: () => LineProbe;
     /** Empty if no listener uses TLS. */
     certificates: readonly Certificates[];
-    guard: Pick<CheckGuard, 'failures'>;
+    guard: Pick<CheckGuard, 'failures' | 'run'>;
     limits: Pick<LimitMonitor, 'reports'>;
     readiness: Pick<ReadinessMonitor, 'unready' | 'whyUnready' | 'changedCertificate'>;
     memory: () => MemoryReport;

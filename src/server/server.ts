@@ -227,7 +227,7 @@ class ServerProcess {
     const onResult = (result: CheckResult): void => pair.health.record('descriptors', result);
     this.#closeLater(await monitorOpenFiles({ limits, clock, log, onResult }));
     this.#closeLater(
-      monitorCertificates(clients.certificates, clock, (result) =>
+      monitorCertificates(clients.certificates, context, (result) =>
         pair.health.record('certificates', result),
       ),
     );

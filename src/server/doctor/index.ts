@@ -1,9 +1,8 @@
 /** Checks both machines, the share and the network. core/doctor evaluates the results. */
-import type { Log } from '../../base/index.ts';
-import { parseEvents, type EventPayload } from '../../core/events/index.ts';
+import { parseEvents } from '../../core/events/index.ts';
 import { readEventFile } from '../../io/events/index.ts';
 import { Doctor, type DoctorDeps } from './doctor.ts';
-import { ScheduledChecks } from './scheduled-checks.ts';
+import { ScheduledChecks, type ScheduledChecksDeps } from './scheduled-checks.ts';
 
 export { examineWithoutServer } from './doctor.ts';
 export { whyNoResets } from './floating-address-checks.ts';
@@ -13,9 +12,9 @@ export type OpenDoctor = Pick<Doctor, 'examine'> & Readonly<{ close: () => void 
 
 /** Must be called before the pair starts. */
 export function openDoctor(
-  deps: DoctorDeps & Readonly<{ emit: (event: EventPayload) => void; log: Log }>,
+  deps: DoctorDeps & Pick<ScheduledChecksDeps, 'emit' | 'guard' | 'log'>,
 ): OpenDoctor {
-  const { profile, certificates, emit, clock, log } = deps;
+  const { profile, certificates, emit, guard, clock, log } = deps;
   const doctor = new Doctor(deps);
   const scheduledChecks = new ScheduledChecks({
     check: () => doctor.quickCheck(),
@@ -23,6 +22,7 @@ export function openDoctor(
     storedEvents: async () =>
       parseEvents((await readEventFile(profile.store.path).catch(() => Buffer.alloc(0))).toString('utf8')),
     emit,
+    guard,
     clock,
     log,
   });

@@ -11,6 +11,7 @@ import {
   type Finding,
 } from '../../core/doctor/index.ts';
 import type { EventPayload, PairEvent } from '../../core/events/index.ts';
+import type { CheckGuard } from '../../runtime/monitor/index.ts';
 
 export type ScheduledChecksDeps = Readonly<{
   /** Runs the quick checks of this machine. */
@@ -19,6 +20,7 @@ export type ScheduledChecksDeps = Readonly<{
   /** Returns earlier events of this server, including those before its start. */
   storedEvents: () => Promise<readonly PairEvent[]>;
   emit: (event: EventPayload) => void;
+  guard: Pick<CheckGuard, 'run'>;
   clock: Clock;
   log: Log;
 }>;
@@ -55,10 +57,16 @@ export class ScheduledChecks {
   }
 
   async #run(hour: number): Promise<void> {
-    if (hour % HOURS === 0) for (const finding of await this.#deps.check()) this.#reportFinding(finding);
+    const { check, certificates, guard, clock } = this.#deps;
+    if (hour % HOURS === 0)
+      await guard.run('machine', async () => {
+        for (const finding of await check()) this.#reportFinding(finding);
+      });
     if (this.#isStopped) return;
-    for (const expiry of this.#deps.certificates()) this.#ends(expiry);
-    this.#timer = this.#deps.clock.after(HOUR_MS, () => void this.#run(hour + 1));
+    void guard.run('expiry of certificates', () => {
+      for (const expiry of certificates()) this.#ends(expiry);
+    });
+    this.#timer = clock.after(HOUR_MS, () => void this.#run(hour + 1));
   }
 
   #reportFinding({ check, gravity, text, remedy }: Finding): void {

@@ -3,6 +3,7 @@ import { dateText, type Cancel, type Clock } from '../../base/index.ts';
 import { CHECK_INTERVAL_MS, checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import { RENEW_CERTIFICATE } from '../../core/verdict/index.ts';
 import type { Certificates, Validity } from '../../io/net/index.ts';
+import type { CheckGuard } from '../../runtime/monitor/index.ts';
 
 const validitiesOf = (all: readonly Certificates[]): Validity[] =>
   all.flatMap(({ current }) => current.validities);
@@ -40,12 +41,12 @@ function certificateHealth(all: readonly Certificates[], now: number): CheckResu
 /** Returns a function that ends the checks. */
 export function monitorCertificates(
   all: readonly Certificates[],
-  clock: Clock,
+  { clock, guard }: Readonly<{ clock: Clock; guard: Pick<CheckGuard, 'run'> }>,
   onResult: (result: CheckResult) => void,
 ): Cancel {
   let cancel: Cancel = () => undefined;
   const check = (): void => {
-    onResult(certificateHealth(all, clock.wall()));
+    void guard.run('dates of certificates', () => onResult(certificateHealth(all, clock.wall())));
     cancel = clock.after(CHECK_INTERVAL_MS, check);
   };
   if (all.length > 0) check();

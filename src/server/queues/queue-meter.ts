@@ -1,5 +1,5 @@
 /** Samples the counters of all queues on the active server, for their rates and their history. */
-import { turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
+import type { SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isDeadLetterQueue,
@@ -8,6 +8,7 @@ import {
   type Group,
 } from '../../core/broker/index.ts';
 import type { QueueFlow } from '../../core/verdict/index.ts';
+import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import { flowOf, NO_COUNTS, sampleOf, type FlowConnections, type QueueSample } from './queue-flow.ts';
 import { QueueHistory } from './queue-history.ts';
 
@@ -15,23 +16,22 @@ const SAMPLE_MS = 5_000;
 /** Rates are those of this many samples. */
 const SAMPLES_MAX = 6;
 
-export type QueueMeterDeps = Readonly<{
-  broker: Pick<Broker, 'groups' | 'queues'>;
-  connections: FlowConnections;
-  clock: Clock;
-}>;
+export type QueueMeterDeps = MonitorDeps &
+  Readonly<{
+    broker: Pick<Broker, 'groups' | 'queues'>;
+    connections: FlowConnections;
+  }>;
 
-export class QueueMeter {
+export class QueueMeter extends Monitor {
   readonly history = new QueueHistory();
   readonly #deps: QueueMeterDeps;
   /** Oldest first. A queue has none until its first message. */
   #samples = new WeakMap<Group, QueueSample[]>();
   /** When the last complete round of samples began. */
   #sampledAt = 0;
-  /** Null if this server is not active. */
-  #timer: Cancel | null = null;
 
   constructor(deps: QueueMeterDeps) {
+    super(deps, 'rates of queues', SAMPLE_MS);
     this.#deps = deps;
   }
 
@@ -40,18 +40,14 @@ export class QueueMeter {
     return this.#deps.connections.knownPairTime() ?? this.#deps.clock.wall();
   }
 
-  /** Must be called after every step of the pair. */
-  update(isServing: boolean): void {
-    if (isServing === (this.#timer !== null)) return;
-    this.#timer?.();
-    this.#timer = isServing ? turnsOf(this.#deps.clock).repeat(SAMPLE_MS, () => this.#sampleAll()) : null;
+  protected reset(): void {
     this.#samples = new WeakMap();
     this.#sampledAt = this.now();
   }
 
   /** Returns null if this server is not active. */
   flowOf(group: Group | null): QueueFlow | null {
-    if (group === null || this.#timer === null) return null;
+    if (group === null || !this.isRunning) return null;
     return flowOf(group, this.#samplesOf(group), this.#deps.connections, this.now());
   }
 
@@ -66,7 +62,7 @@ export class QueueMeter {
     return { at, failures, messages: before, bytes: (bytes * before) / Math.max(1, messages), ...NO_COUNTS };
   }
 
-  *#sampleAll(): SlicedWork<number> {
+  protected *poll(): SlicedWork<number> {
     const { groups, queues } = this.#deps.broker;
     const at = this.now();
     const names = new Set<string>();

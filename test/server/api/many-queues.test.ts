@@ -97,7 +97,7 @@ test('queues are sampled in slices, and those that have never had a message are 
   const { broker, server, send } = await queueOperator({ former });
   for (const name of Object.keys(former).slice(0, 300)) send(name, ['a']);
   const { clock, work, count } = countedTurns();
-  const meter = new QueueMeter({ broker, clock, connections: server.connections });
+  const meter = new QueueMeter({ broker, guard, clock, connections: server.connections });
   vi.spyOn(meter.history, 'add').mockImplementation((name) => void (name !== '' && count()));
   meter.update(true);
   await clock.run(6_000);

@@ -5,8 +5,10 @@
 import { expect, test } from 'vitest';
 import { okFinding, errorFinding, warningFinding } from '../../../src/core/doctor/index.ts';
 import { eventLine, parseEvents, describeEvent, type PairEvent } from '../../../src/core/events/index.ts';
+import { CheckGuard } from '../../../src/runtime/monitor/index.ts';
 import { ScheduledChecks } from '../../../src/server/doctor/scheduled-checks.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { guard } from '../../support/strict-guard.ts';
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
 
@@ -18,6 +20,7 @@ function server(deps: Partial<ConstructorParameters<typeof ScheduledChecks>[0]>,
     certificates: () => [],
     storedEvents: async () => [],
     emit: (event) => void events.push({ at: clock.wall(), server: 'primary', ...event }),
+    guard,
     clock,
     log: { write: ({ text, level }) => void lines.push(`${level} ${text}`) },
     ...deps,
@@ -69,4 +72,17 @@ test('a certificate is told of 30, 14 and 3 days before its end, and at its end;
   await clock.run(HOUR);
   expect(second.told()).toHaveLength(1);
   second.rounds.close();
+});
+
+test('a bug in a check is a failure until it passes again, and the checks go on', async () => {
+  const clock = new SimClock();
+  const guard = new CheckGuard(clock, { write: () => undefined });
+  const certificates = [{ file: '/c.crt', name: 'CN=a', until: NaN }];
+  let check = (): Promise<never[]> => Promise.reject(new TypeError('a bug'));
+  server({ guard, check: () => check(), certificates: () => certificates }, clock);
+  await clock.run(HOUR);
+  expect(guard.failures.map(({ name }) => name)).toEqual(['machine', 'expiry of certificates']);
+  [check, certificates.length] = [async () => [], 0];
+  await clock.run(DAY);
+  expect(guard.failures).toEqual([]);
 });

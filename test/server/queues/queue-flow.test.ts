@@ -16,12 +16,13 @@ import { AmqpPair, inTransaction } from '../../support/memory/amqp-pair.ts';
 import { connectMqttJs, connectRhea } from '../../support/memory/real-clients.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
+import { guard } from '../../support/strict-guard.ts';
 import { EndpointHarness } from '../api/endpoint-harness.ts';
 
 /** Measures the server that is active now. */
 function operatorOf(pair: AmqpPair) {
   const { server, clock } = pair;
-  const queueMeter = new QueueMeter({ ...server, clock });
+  const queueMeter = new QueueMeter({ ...server, guard, clock });
   queueMeter.update(true);
   const api = new EndpointHarness({ ...server, clock, queueMeter, profile: { queues: {}, forwards: {} } });
   const list = async (query: Record<string, string>) =>
