@@ -92,7 +92,8 @@ export class Wine {
   }
 
   async #spawn(words: readonly string[], cwd = this.path('.')): Promise<string> {
-    const [program = '', ...args] = [...this.#inside, ...words];
+    // Debian's Wine does not reserve the fixed addresses of Windows. If a random heap lies there, a process can't start.
+    const [program = '', ...args] = [...this.#inside, 'setarch', '--addr-no-randomize', ...words];
     const env = {
       PATH: process.env['PATH'],
       HOME: this.#prefix,
