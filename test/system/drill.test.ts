@@ -75,9 +75,10 @@ test('no server is killed that nothing would start again, and no drill begins on
 });
 
 test("a drill reports the wait of a client that can't reach the other server", async () => {
-  const { pair, active } = await protectedPair();
+  const { pair, active, passive } = await protectedPair();
   const { output } = await pair.run('drill --on', active, ['--set', `peer.clientPort=${await freePort()}`]);
   const [, waited] = /is active\. The test client waited (\d+) ms/.exec(output) ?? [];
   // The drill publishes for a second before it reports.
   expect(Number(waited), output).toBeGreaterThan(900);
+  expect(output.match(/.*has not reached.*/g)).toEqual([expect.stringContaining(`the ${passive}`)]);
 });

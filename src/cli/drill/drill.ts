@@ -114,9 +114,13 @@ class Drill {
     else injectFailure(serving, kind);
     try {
       await this.#waitUntil(other, `the ${other} is not active`, () => this.#serving(other));
+      const { acknowledged } = drillClient.counts;
       await sleep(STEADY_MS);
       this.#printGap(`${KIND_LABELS[kind]}: the ${other} is active`, drillClient);
       await this.#waitUntil(other, 'the pair is not protected again', () => this.#activeIfProtected(other));
+      // The drill does not fail for this, because a firewall may only keep the servers from each other's client ports.
+      if (drillClient.counts.acknowledged === acknowledged)
+        console.log(`The test client has not reached the ${other}. Check that your clients can.`);
     } finally {
       if (kind === 'freeze' && serving !== null) resumeFrozen(serving);
     }
