@@ -94,7 +94,7 @@ export class Installer {
     lost: 'refuse' | 'leave' = 'refuse',
   ): Promise<InstallResult> {
     const { directory, inventory, clock, throwIfEnded } = this.#deps;
-    const all = await this.#moves(list, changes);
+    const all = await this.#moves(list, changes, hash);
     const missing = await this.#stageMissing(all);
     if (missing.size > 0 && lost === 'refuse')
       throw new ContentLostError(
@@ -137,10 +137,13 @@ export class Installer {
     };
   }
 
-  async #moves(list: Manifest, changes: readonly Difference[]): Promise<readonly FileMove[]> {
+  /** `published`: the hash of the list, if it is the current generation. */
+  async #moves(list: Manifest, changes: readonly Difference[], published = ''): Promise<readonly FileMove[]> {
     const { directory, inventory, sync, throwIfEnded, clock } = this.#deps;
     const marker = await directory.marker();
-    const bases = await Promise.all(marker.whole.map((hash) => inventory.list(hash)));
+    // A crash can leave a second list in the marker that was never published. Only this server has its files.
+    const whole = marker.whole.includes(published) ? [published] : marker.whole;
+    const bases = await Promise.all(whole.map((hash) => inventory.list(hash)));
     const installation = {
       sync: sync(),
       list,

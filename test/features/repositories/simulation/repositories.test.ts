@@ -174,6 +174,38 @@ test('a file on the standby that is written all the time is named, and then the 
   expect(contentsOf(empty)).toEqual([all, all]);
 });
 
+test('after a crash during a publication, a file is set aside as known only if the other server had it in place', async () => {
+  const seen = new Set<string>();
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const origins: unknown[] = [];
+    const folder = (real: SimDirectory) => {
+      const { install } = real;
+      real.install = (row, aside, isLast) => (origins.push(aside.former), install(row, aside, isLast));
+      return real;
+    };
+    const world = new RepositoryWorld(seed, { folder });
+    const { clock, disks } = world;
+    world.edit('primary', { path: 'a', text: 'old' });
+    await started(world).clock.run(10_000);
+    world.edit('primary', { path: 'a', text: 'new' });
+    await clock.runUntil(() => disks.primary.mark.whole.length === 2, 10_000);
+    await clock.run(seed % 8);
+    world.kill('primary');
+    await clock.run(10_000);
+    const isPublished = disks.secondary.contents['a'] === 'new';
+    seen.add(`${disks.primary.mark.whole.length} ${isPublished}`);
+
+    origins.length = 0;
+    if (isPublished) world.edit('secondary', { path: 'a', text: 'newer' });
+    world.start('primary');
+    world.settleRoles();
+    await clock.run(10_000);
+    expect(origins, `seed ${seed}`).toEqual([isPublished ? 'known' : 'foreign']);
+  }
+  // The crash has left both lists in the marker, before and after the commit.
+  expect([...seen]).toEqual(expect.arrayContaining(['2 false', '2 true']));
+});
+
 test('what is not copied is not promised, and nobody calls folders alike that differ', async () => {
   const texts = async (sync: 'partial' | 'none', act: (world: RepositoryWorld) => void = () => undefined) => {
     const world = new RepositoryWorld(1, { sync });
