@@ -56,7 +56,12 @@ const KINDS: Readonly<Record<string, (site: Site, name: string) => Promise<unkno
 };
 
 /** Adds `count` of each kind. No other client may be busy. */
-export async function measureLastingState(stage: ChaosPair, roles: Roles, count: number): Promise<Growth[]> {
+export async function measureLastingState(
+  stage: ChaosPair,
+  roles: Roles,
+  count: number,
+  onProgress: () => void,
+): Promise<Growth[]> {
   const { pair, jmsPorts } = stage;
   const { host } = pair.hosts[roles.active];
   await pair.server(roles.active).line(/Clients connect to/);
@@ -89,6 +94,7 @@ export async function measureLastingState(stage: ChaosPair, roles: Roles, count:
           ),
         );
         await Promise.all(ROLES.map((role) => checkpoint(stage, roles[role])));
+        onProgress();
       }
       return { active: await memoryOf(stage, roles.active), passive: await memoryOf(stage, roles.passive) };
     };

@@ -26,7 +26,8 @@ const JOURNAL = ['journal.segmentSize=8 MiB', 'journal.retain=32 MiB'];
 const STEP_MS = 10_000;
 const FAILOVER_MS = 600_000;
 const RECOVERY_MS = 120_000;
-const OVERTIME_MS = 900_000;
+/** Maximum time without progress. */
+const STALL_MS = 900_000;
 /** In a shorter run, the warm-up takes more than the first period. */
 const LEVEL_MINUTES_MIN = 30;
 /** So many of each kind of lasting state. */
@@ -46,6 +47,7 @@ export class Soak {
   readonly #samples: UseSample[] = [];
   readonly #broken: string[] = [];
   #failovers = 0;
+  #progressAt = performance.now();
 
   private constructor(stage: ChaosPair) {
     this.#stage = stage;
@@ -71,12 +73,9 @@ export class Soak {
     const [stage, broken, samples] = [this.#stage, this.#broken, this.#samples];
     const lines: string[] = [];
     try {
-      const ms = minutes * 60_000;
       const { queue, faults, growths } = await Promise.race([
-        this.#runPhases(ms),
-        pause(ms + OVERTIME_MS, null, { signal, ref: false }).then(() =>
-          Promise.reject(new Error('a client is stuck')),
-        ),
+        this.#runPhases(minutes * 60_000),
+        this.#rejectOnStall(signal),
       ]);
       const [jms, visitors] = [this.#load.jms.counts, this.#visitors.counts];
       broken.push(...faults, ...costFaults(growths));
@@ -101,16 +100,21 @@ export class Soak {
     return { report, broken, samples, consoles: stage.pair.transcript() };
   }
 
+  async #rejectOnStall(signal: AbortSignal): Promise<never> {
+    while (performance.now() - this.#progressAt < STALL_MS)
+      await pause(STEP_MS, null, { signal, ref: false });
+    throw new Error('a client is stuck');
+  }
+
   async #runPhases(ms: number) {
     const stage = this.#stage;
     await this.#carry(ms);
     const checked = await finalCheck(stage, this.#load);
     // That check has ended the clients and the servers.
     for (const name of BOTH) stage.start(name);
-    return {
-      ...checked,
-      growths: await measureLastingState(stage, await stage.pair.waitUntilProtected(), LASTING_COUNT),
-    };
+    const roles = await stage.pair.waitUntilProtected();
+    const onProgress = (): void => void (this.#progressAt = performance.now());
+    return { ...checked, growths: await measureLastingState(stage, roles, LASTING_COUNT, onProgress) };
   }
 
   async #carry(ms: number): Promise<void> {
@@ -132,6 +136,7 @@ export class Soak {
         passive: this.#useOf(passive),
       };
       this.#samples.push(sample);
+      this.#progressAt = performance.now();
       console.log(`${(at / 60_000).toFixed(1)} min: ${JSON.stringify(sample)}`);
       const states = pair.server(active).states();
       if (states.slice(states.indexOf('ACTIVE')).length > 1)
