@@ -196,7 +196,9 @@ export async function blockedStandby(site: Site, isRestarted: boolean): Promise<
     (await pair.status(passive))?.forwards?.some(({ unreachable }) => unreachable !== null) === true;
   await until(pair, 'a standby that knows', isBlocked, 400_000);
   const { output } = await pair.run('forward list --on', active);
-  expect(output).toMatch(new RegExp(`exact .*the ${passive} could not take over this forward: office.test`));
+  expect(output).toMatch(
+    new RegExp(`exact .*the ${passive} could not take over this forward: forwards.exact.to: office.test`),
+  );
   expect(output).not.toMatch(/historian .*could not/);
   const isTold = async (why: RegExp): Promise<boolean> =>
     why.test((await waitForReport(pair, 'exact')).at(-1)?.why ?? '');
