@@ -28,7 +28,7 @@ async function firstFailure(seeds: number, counts: Record<string, number> = {}):
 for (const { count: seeds, tags } of forms(20, 1_500))
   test(
     `${seeds} seeds lose no cause and no end, and keep the limit`,
-    { tags, timeout: 3_600_000 },
+    { tags, timeout: seeds * 10_000 },
     async () => {
       const counts: Record<string, number> = {};
       expect(await firstFailure(seeds, counts)).toBeNull();
