@@ -111,7 +111,11 @@ export class Soak {
     await this.#carry(ms);
     const checked = await finalCheck(stage, this.#load);
     // That check has ended the clients and the servers.
-    for (const name of BOTH) stage.start(name);
+    for (const name of BOTH) {
+      // The buffers of a store check would count for whatever is being measured.
+      stage.pair.serverSettings[name].push('store.checkInterval=0');
+      stage.start(name);
+    }
     const roles = await stage.pair.waitUntilProtected();
     const onProgress = (): void => void (this.#progressAt = performance.now());
     return { ...checked, growths: await measureLastingState(stage, roles, LASTING_COUNT, onProgress) };
