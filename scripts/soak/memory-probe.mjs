@@ -9,6 +9,8 @@ async function report() {
     globalThis.gc();
     await pause(50);
   }
+  // Timers have made new garbage during the pause.
+  globalThis.gc();
   const heap = getHeapSpaceStatistics()
     .filter(({ space_name: name }) => !/code|trusted/.test(name))
     .reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
