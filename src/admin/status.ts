@@ -6,6 +6,7 @@ import type {
   FailedCheck,
   DropAccount,
   ForwardReport,
+  BacklogReport,
   BranchReport,
   LimitReport,
   MoreQueues,
@@ -70,6 +71,7 @@ export type ServerStatus = ReportedStatus &
     /** Present if `queues` has only the worst. */
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
+    sessionBacklogs?: BacklogReport;
     /** Missing messages about which an operator must decide. Absent if there are none, and in older releases. */
     salvage?: readonly SalvageReport[];
     /** Absent in older releases. */

@@ -18,8 +18,11 @@ export const PROBLEM_AREAS = [
 ] as const;
 export const PROBLEM_SEVERITIES = ['warning', 'critical'] as const;
 
-/** The least serious first. A minor problem has the severity `warning`, but `status --nagios` does not warn of it. */
-export const PROBLEM_LEVELS = ['minor', 'warning', 'critical'] as const;
+/**
+ * The least serious first. `info` is only shown, and changes no check, exit code or alert. A minor problem has the
+ * severity `warning`, but `status --nagios` does not warn of it.
+ */
+export const PROBLEM_LEVELS = ['info', 'minor', 'warning', 'critical'] as const;
 
 export type CauseTraits = Readonly<{
   area: (typeof PROBLEM_AREAS)[number];
@@ -94,6 +97,8 @@ export const PROBLEM_CAUSES = {
   ),
   clientsNotRead: cause('queue', 'minor', 'clients are not read, because their messages wait'),
   unlistedQueues: cause('queue', 'minor', 'more than 100 queues have a problem (only in alerts)'),
+  sessionBacklog: cause('queue', 'info', 'an MQTT session has a backlog'),
+  sessionFull: cause('queue', 'info', 'the queue of an MQTT session is full'),
 
   forwardNotDeclared: holding('forward', 'critical', 'it collects nothing yet'),
   forwardFull: holding('forward', 'critical', 'its queue is full'),

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { countWithNoun } from '../base/index.ts';
-import type { OpenProblems, Problem } from '../core/verdict/index.ts';
+import type { Info, OpenProblems, Problem } from '../core/verdict/index.ts';
 import { Button, Card, NameText, StateLabel } from './components/index.ts';
 import { localDateText } from './format.ts';
 import { withInstanceHint } from './instance-hint.ts';
@@ -79,6 +79,32 @@ function Action({ problem: { area, name, subject } }: Readonly<{ problem: Proble
   );
 }
 
+const Explanation = ({ entry: { text, todo, area, causes } }: Readonly<{ entry: Info }>): JSX.Element => (
+  <div>
+    <p>{text}</p>
+    <p class="soft">
+      {withInstanceHint(todo)} <a href={`#manual/problem/${area}/${causes?.[0] ?? ''}`}>Read more</a>
+    </p>
+  </div>
+);
+
+/** Null if there is nothing. */
+export function InfoCard({ info }: Pick<OpenProblems, 'info'>): JSX.Element | null {
+  if (info === undefined) return null;
+  return (
+    <Card title="For your information" isStale={isStale.value}>
+      <ul class="problems">
+        {info.map((entry) => (
+          <li key={entry.subject}>
+            <b>{entry.subject}</b>
+            <Explanation entry={entry} />
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
 /** Null if there are none. */
 export function ProblemsCard({ problems, more }: Omit<OpenProblems, 'flow'>): JSX.Element | null {
   const showsAll = useSignal(false);
@@ -97,13 +123,7 @@ export function ProblemsCard({ problems, more }: Omit<OpenProblems, 'flow'>): JS
                 {problem.severity} since {localDateText(problem.since)}
               </StateLabel>
             </div>
-            <div>
-              <p>{problem.text}</p>
-              <p class="soft">
-                {withInstanceHint(problem.todo)}{' '}
-                <a href={`#manual/problem/${problem.area}/${problem.causes?.[0] ?? ''}`}>Read more</a>
-              </p>
-            </div>
+            <Explanation entry={problem} />
             <Action problem={problem} />
           </li>
         ))}

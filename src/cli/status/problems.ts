@@ -1,7 +1,7 @@
 /** `lockstep problems`: lists the open problems. Source: docs/operate/status.md. */
 import { Option, type Command } from 'commander';
 import { minuteText, type ServerName } from '../../base/index.ts';
-import { openProblems, pairVerdict, type Problem } from '../../core/verdict/index.ts';
+import { openProblems, pairVerdict, type Info } from '../../core/verdict/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
@@ -29,14 +29,15 @@ async function list(options: Options): Promise<number> {
   const pair = await readPairStatus(options.on, options);
   const verdict = pairVerdict(pair);
   const open = openProblems({ ...pair, verdict }, Date.now());
-  const { flow, problems } = open;
+  const { flow, problems, info = [] } = open;
   const isUnknown = flow.word === 'UNKNOWN' && problems.length === 0;
   const lines = [
     ...wrapLines(`Pair: ${verdict.word}. ${verdict.means}`),
     ...wrapLines(`Messages: ${flow.word}. ${flow.means}`),
     ...(problems.length === 0
       ? [isUnknown ? ASK_BOTH : 'No open problems.']
-      : problems.flatMap(problemLines)),
+      : problems.flatMap((one) => entryLines(one, `${one.severity}, since ${minuteText(one.since)}`))),
+    ...info.flatMap((one) => entryLines(one, 'info')),
   ];
   console.log(options.json ? jsonText(open) : lines.join('\n'));
   if (verdict.word === 'NO ANSWER' || isUnknown) return exitCode('silent');
@@ -45,9 +46,9 @@ async function list(options: Options): Promise<number> {
   );
 }
 
-const problemLines = ({ subject, severity, since, text, todo, command }: Problem): string[] => [
+const entryLines = ({ subject, text, todo, command }: Info, level: string): string[] => [
   '',
-  `${subject}  (${severity}, since ${minuteText(since)})`,
+  `${subject}  (${level})`,
   ...[
     ...wrapLines(text, WIDTH - 2),
     ...wrapLines(`Next: ${todo}`, WIDTH - 2),

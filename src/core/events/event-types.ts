@@ -233,7 +233,7 @@ export const eventTypes = {
         ...choice(
           'Its [causes](#causes-of-problems), the main one first. A condition must be true for one of them.',
           'noConsumer',
-          Object.keys(PROBLEM_CAUSES),
+          Object.entries(PROBLEM_CAUSES).flatMap(([cause, { level }]) => (level === 'info' ? [] : cause)),
         ),
         legacyDefault: '',
       },

@@ -2,8 +2,8 @@
 import { countWithNoun, otherServer, type ServerName } from '../../base/index.ts';
 import { lostContactTexts } from './lost-contact.ts';
 import { assess, type PairVerdict } from './pair-verdict.ts';
-import { problemFacts, type ProblemStatus as Status, type Statuses } from './problem-facts.ts';
-import { bySubject, unlistedProblems, type SubjectFacts } from './problems.ts';
+import type { ProblemStatus as Status, Statuses } from './problem-facts.ts';
+import { problemSubjects, unlistedProblems, type SubjectFacts } from './problems.ts';
 
 /** Clients that are missing after a takeover are mentioned for this long. */
 const RECENT_MS = 3_600_000;
@@ -31,7 +31,7 @@ export type Advice = Readonly<{
 
 export function adviceFor(input: AdviceInput): Advice {
   const { primary, secondary, now } = input;
-  const all = bySubject(problemFacts(input, now)).sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
+  const all = problemSubjects(input, now).sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
   const isWarning = all.some(isUrgent);
   const lines = linesOf(all);
   const shown = lines.filter(({ first }, n) => n < PROBLEMS_MAX || first.main.area === 'profile');
@@ -64,14 +64,14 @@ const BELOW_TABLE: readonly string[] = ['store', 'profile', 'directory', 'servic
 
 /** Returns the problems that the table of a status does not explain, each with its next step. */
 export const stepsBelowStatus = (pair: Statuses, now: number): string[] =>
-  bySubject(problemFacts(pair, now))
+  problemSubjects(pair, now)
     .filter(({ main }) => BELOW_TABLE.includes(main.area) || 'use' in main.fact)
     .map(({ main: { text, detail = text, todo } }) => `${detail} To fix that, ${todo}.`);
 
 /** Returns what to do about a pair that is not protected. */
 export function pairTodo(
   input: AdviceInput,
-  problems: readonly SubjectFacts[] = bySubject(problemFacts(input, input.now)),
+  problems: readonly SubjectFacts[] = problemSubjects(input, input.now),
 ): string {
   const { verdict, primary, secondary, now } = input;
   const missing = [primary, secondary].map((status) => missingClientsAdvice(status, now)).join('');

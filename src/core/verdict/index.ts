@@ -68,12 +68,22 @@ export {
   PAIR_SUBJECT,
   type ChangedFile,
   type FailedCheck,
+  type Info,
   type Problem,
   type Subject,
   type Unready,
   type WaitingProducer,
 } from './problem.ts';
 export { FLOW_WORDS, openProblems, type OpenProblems } from './problems.ts';
+export {
+  BacklogCounter,
+  backlogLevels,
+  backlogRank,
+  type BacklogLevels,
+  type BacklogReport,
+  type QueueSize,
+  type SessionQueue,
+} from './session-backlog.ts';
 export { type LimitReport } from './limit-problem.ts';
 export {
   BEFORE_FORCE_TEXT,

@@ -17,6 +17,7 @@ import type { LimitFact } from './limit-problem.ts';
 import type { ProfileFact } from './profile-report.ts';
 import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
 import type { LossFact } from './salvage-report.ts';
+import type { BacklogFact } from './session-backlog.ts';
 
 export const PAIR_SUBJECT = 'The pair';
 
@@ -104,6 +105,7 @@ export type ProblemFact =
   | MemoryFact
   | LimitFact
   | BranchFact
+  | BacklogFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 
@@ -141,3 +143,6 @@ export type Problem = Readonly<{
   command: string;
   holdsMessages: boolean;
 }>;
+
+/** An entry of the level `info`. */
+export type Info = Pick<Problem, 'subject' | 'area' | 'causes' | 'text' | 'todo' | 'command'>;

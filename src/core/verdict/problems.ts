@@ -12,7 +12,7 @@ import {
 } from '../../base/index.ts';
 import { activeIn, pairFacts, problemFacts, type DatedVerdict, type Statuses } from './problem-facts.ts';
 import { wordingOf } from './problem-words.ts';
-import { PAIR_SUBJECT, type Problem, type ProblemFact, type Wording } from './problem.ts';
+import { PAIR_SUBJECT, type Info, type Problem, type ProblemFact, type Wording } from './problem.ts';
 
 export const FLOW_WORDS = ['MOVING', 'STUCK', 'STOPPED', 'UNKNOWN'] as const;
 
@@ -23,6 +23,8 @@ export type OpenProblems = Readonly<{
   problems: readonly Problem[];
   /** Number of queues with problems that a short status leaves out. */
   more: number;
+  /** What is worth knowing, but can be normal. Absent if there is nothing. */
+  info?: readonly Info[] | undefined;
 }>;
 
 type Worded = Wording & CauseTraits & Readonly<{ fact: ProblemFact }>;
@@ -34,7 +36,7 @@ const CAUSE_ORDER = new Map(Object.keys(PROBLEM_CAUSES).map((cause, n) => [cause
 const orderOf = (cause: ProblemCause): number => CAUSE_ORDER.get(cause) ?? 0;
 
 /** The subjects keep the order of their first facts. */
-export function bySubject(facts: Iterable<ProblemFact>): SubjectFacts[] {
+function bySubject(facts: Iterable<ProblemFact>): SubjectFacts[] {
   const subjects = new Map<string, Worded[]>();
   for (const fact of facts) {
     const worded = { fact, ...PROBLEM_CAUSES[fact.cause], ...wordingOf(fact) };
@@ -47,35 +49,46 @@ export function bySubject(facts: Iterable<ProblemFact>): SubjectFacts[] {
   });
 }
 
+const isInfo = ({ level }: SubjectFacts): boolean => level === 'info';
+
+/** Returns the subjects of the problems that the verdict does not give. */
+export const problemSubjects = (pair: Statuses, now: number): SubjectFacts[] =>
+  bySubject(problemFacts(pair, now)).filter((facts) => !isInfo(facts));
+
 export function openProblems(
   pair: Statuses & Readonly<{ verdict: DatedVerdict }>,
   now: number,
 ): OpenProblems {
-  const subjects = bySubject([...pairFacts(pair, pair.verdict, now), ...problemFacts(pair, now)]);
+  const all = bySubject([...pairFacts(pair, pair.verdict, now), ...problemFacts(pair, now)]);
+  const [subjects, info] = [all.filter((facts) => !isInfo(facts)), all.filter(isInfo).map(entryOf)];
   const problems = subjects.map((facts) => problemOf(facts, pair, now)).sort((a, b) => rankOf(b) - rankOf(a));
   const more = unlistedProblems(pair);
-  return { flow: flowOf(pair, subjects, more), problems, more };
+  return { flow: flowOf(pair, subjects, more), problems, more, ...(info.length === 0 ? {} : { info }) };
 }
 
-function problemOf(
-  { main, all, level }: SubjectFacts,
-  { primary, secondary }: Statuses,
-  now: number,
-): Problem {
-  const { subject, area, name = '', todo, command = '', fact } = main;
+function entryOf({ main, all }: SubjectFacts): Info {
+  const { subject, area, todo, command = '' } = main;
   const texts = all.map((one) => (one === main ? one.text : (one.addition ?? one.text)));
-  const known = [primary, secondary].map((status) => status?.problemsSince?.[subject]);
   return {
-    ...{ subject, area, name, command },
-    server: 'server' in fact ? fact.server : null,
-    causes: all.map(({ fact: one }) => ('need' in one ? `${one.cause}:${one.of}:${one.need}` : one.cause)),
-    severity: level === 'critical' ? level : 'warning',
-    since: Math.min(...[...all.map(({ since }) => since), ...known].map((since) => since ?? now)),
+    ...{ subject, area, command },
+    causes: all.map(({ fact }) => ('need' in fact ? `${fact.cause}:${fact.of}:${fact.need}` : fact.cause)),
     text: [...new Set(texts)]
       .filter((text) => text !== '')
       .map(asSentence)
       .join(' '),
     todo: asSentence(todo),
+  };
+}
+
+function problemOf(facts: SubjectFacts, { primary, secondary }: Statuses, now: number): Problem {
+  const { main, all, level } = facts;
+  const known = [primary, secondary].map((status) => status?.problemsSince?.[main.subject]);
+  return {
+    ...entryOf(facts),
+    name: main.name ?? '',
+    server: 'server' in main.fact ? main.fact.server : null,
+    severity: level === 'critical' ? level : 'warning',
+    since: Math.min(...[...all.map(({ since }) => since), ...known].map((since) => since ?? now)),
     holdsMessages: all.some(({ holdsMessages }) => holdsMessages),
   };
 }

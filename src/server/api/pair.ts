@@ -19,26 +19,29 @@ import { seesPreviews } from './visibility.ts';
 
 const status = statusEndpoint.responseSchema.nullable().describe('Null: that server is not responding.');
 
+const problem = z.object({
+  subject: z.string().describe('Unique in the list.'),
+  area: z.enum(PROBLEM_AREAS),
+  name: z.string().describe('Of the queue, forward, service, address or repository; otherwise empty.'),
+  server: serverNameSchema.nullable().describe('Null unless it concerns only this server.'),
+  causes: listOf(z.string()).optional().describe('Its causes, the main one first. Absent in older releases.'),
+  severity: z.enum(PROBLEM_SEVERITIES),
+  since: timestamp,
+  text: z.string(),
+  todo: z.string(),
+  command: z.string().describe('Shows more, or takes the next step. May be empty.'),
+  holdsMessages: z.boolean(),
+});
+
 const problemsShape = {
   flow: z.object({ word: z.enum(FLOW_WORDS), means: z.string() }),
-  problems: listOf(
-    z.object({
-      subject: z.string().describe('Unique in the list.'),
-      area: z.enum(PROBLEM_AREAS),
-      name: z.string().describe('Of the queue, forward, service, address or repository; otherwise empty.'),
-      server: serverNameSchema.nullable().describe('Null unless it concerns only this server.'),
-      causes: listOf(z.string())
-        .optional()
-        .describe('Its causes, the main one first. Absent in older releases.'),
-      severity: z.enum(PROBLEM_SEVERITIES),
-      since: timestamp,
-      text: z.string(),
-      todo: z.string(),
-      command: z.string().describe('Shows more, or takes the next step. May be empty.'),
-      holdsMessages: z.boolean(),
-    }),
-  ).describe('The worst first, with up to 100 queues.'),
+  problems: listOf(problem).describe('The worst first, with up to 100 queues.'),
   more: z.number().describe('Number of further queues with a problem.'),
+  info: listOf(
+    problem.pick({ subject: true, area: true, causes: true, text: true, todo: true, command: true }),
+  )
+    .optional()
+    .describe('What is worth knowing, but can be normal. Absent if there is nothing.'),
 };
 
 export const pairEndpoint = endpoint({

@@ -32,6 +32,13 @@ const state = z
   .string()
   .describe('WAITING, PASSIVE_SYNC, PASSIVE, ACTIVE_SYNC, ACTIVE, STANDALONE or STOPPED.');
 
+const sessionQueue = z.object({
+  client: z.string().describe('The client ID; only the start of a long one.'),
+  waiting: z.number(),
+  bytes: z.number(),
+  awaySince: timestamp.nullable().describe('Null while it is connected.'),
+});
+
 const WAITING_MAX = 100;
 
 export const statusEndpoint = endpoint({
@@ -227,6 +234,14 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
+    sessionBacklogs: z
+      .object({
+        count: z.number(),
+        longest: listOf(sessionQueue),
+        full: sessionQueue.nullable().describe('The longest queue that is full.'),
+      })
+      .optional()
+      .describe('The MQTT sessions that have a backlog, with the three longest. Updated every ten seconds.'),
     problemsSince: z
       .record(z.string(), z.number())
       .optional()
@@ -381,6 +396,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const unsentAlerts = server.triggers.unsent();
   const { changedCertificate, unready } = server.readiness;
   const limits = server.limits.reports;
+  const sessionBacklogs = server.queueMonitor.backlogs;
   const failedChecks = server.guard.failures;
   const xaBranches = branchReport(server.broker);
   const current = status.current();
@@ -409,6 +425,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(queues.length === 0 ? {} : { queues }),
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
+    ...(sessionBacklogs && { sessionBacklogs }),
     memory: server.memory(),
     ...(limits.length === 0 ? {} : { limits }),
     ...(xaBranches && { xaBranches }),

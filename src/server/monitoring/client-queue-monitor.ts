@@ -1,10 +1,18 @@
 /**
- * Monitors the queues of clients, and reports clients that don't read their messages, and messages that were dropped.
- * Checks the lengths of the queues every ten seconds, a few in each turn, instead of counting every message. Only a few
- * clients are reported.
+ * Measures the queues of MQTT sessions for the list of problems, and turns changes of its findings into events, for a
+ * few clients. It reads their lengths every ten seconds, a few in each turn, instead of counting every message.
  */
 import { addToTopN, minuteText, type SlicedWork } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
+import {
+  BacklogCounter,
+  backlogLevels,
+  backlogRank,
+  type BacklogLevels,
+  type BacklogReport,
+  type QueueSize,
+  type SessionQueue,
+} from '../../core/verdict/index.ts';
 import { triggerThresholds } from '../../features/alerts/core/index.ts';
 import type { Triggers } from '../../features/alerts/options.ts';
 import {
@@ -17,7 +25,7 @@ import type { EventRecorder } from './event-recorder.ts';
 
 /**
  * Minimum interval for each session. With more than 100,000 sessions, the checks are therefore less frequent and
- * never use more than a thousandth of a core.
+ * use less than a hundredth of a core.
  */
 const POLL_MS_PER_SESSION = 0.1;
 /**
@@ -28,15 +36,11 @@ const SLOTS = 20;
 const SLOT_MS = 3_600_000;
 /** Maximum number of clients to remember until the next check. If there are more, the others get their turn later. */
 const CANDIDATES_MAX = 1_000;
-const WAITING_USUAL = 10_000;
 const DROPPED_MS = 600_000;
 /** Shortens client IDs, which can have 64 KiB. */
 const CLIENT_MAX = 100;
 /** Number of queues in `longest`. */
 const LONGEST_MAX = 10;
-
-type Size = Readonly<{ waiting: number; bytes: number }>;
-type QueueView = Size & Readonly<{ client: string; session: Session | null }>;
 
 /**
  * `rank`: number of levels that were passed at the last report; 0 if the client reads again. `peak`: highest rank
@@ -50,9 +54,6 @@ type Settings = Readonly<{
   limits: Readonly<{ messages: number; bytes: number }>;
 }>;
 
-/** The levels are not sorted, because only the number of passed ones counts. */
-type Levels = Readonly<Record<keyof Size, readonly number[]>>;
-
 export type ClientQueueMonitorDeps = ConditionMonitorDeps &
   Readonly<{
     settings: () => Settings;
@@ -63,11 +64,11 @@ export type ClientQueueMonitorDeps = ConditionMonitorDeps &
 
 export class ClientQueueMonitor extends ConditionMonitor<Reported> {
   readonly #deps: ClientQueueMonitorDeps;
-  #levels: Levels;
+  #levels: BacklogLevels;
   /** Queue lengths of clients that were not reported, at the last check. */
   #previousLengths: ReadonlyMap<string, number> = new Map();
   #dropped = { before: 0, at: -Infinity };
-  #longest: readonly Session[] | null = null;
+  #last: Readonly<{ longest: readonly Session[]; backlogs: BacklogReport }> | null = null;
 
   constructor(deps: ClientQueueMonitorDeps) {
     super(deps, { name: 'queues', form: 'list', type: 'queue', key: 'client' });
@@ -77,41 +78,45 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
 
   /** Returns the sessions with the longest queues at the last check; null if there was none yet. */
   get longest(): readonly Session[] | null {
-    return this.#longest;
+    return this.#last?.longest ?? null;
+  }
+
+  /** Null if the last check has found nothing. */
+  get backlogs(): BacklogReport | null {
+    const found = this.#last?.backlogs;
+    return found && (found.count > 0 || found.full !== null) ? found : null;
   }
 
   protected override reset(): void {
     super.reset();
-    this.#longest = null;
+    this.#last = null;
     this.#previousLengths = new Map();
     if (this.isRunning) this.#dropped = { before: this.#deps.broker.droppedMessages, at: -Infinity };
   }
 
   protected *check(): SlicedWork<number> {
     this.#updateLevels();
-    const least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
-    const found = new Map<string, QueueView>();
-    let [scanned, many] = [0, 0];
-    let fullest: QueueView | null = null;
+    const counter = new BacklogCounter(this.#levels);
+    const found = new Map<string, SessionQueue>();
     const longest: Session[] = [];
+    let scanned = 0;
     for (const session of this.#deps.sessions()) {
       scanned += 1;
       yield;
       const { length: waiting, bytes } = session.queue;
       if (waiting > 0) addToTopN(longest, session, isLonger, LONGEST_MAX);
       // Skips short queues. If a reported client has at most half of the lowest level left, it is reading again.
-      if (waiting * 2 <= least.waiting && bytes * 2 <= least.bytes) continue;
-      if (waiting > least.waiting || bytes > least.bytes) many += 1;
+      if (this.#rankOf({ waiting, bytes }, 2) === 0) continue;
+      const queue = queueOf(nameOf(session.clientId), session);
+      counter.add(queue, session.bounds);
       // Durable sessions that were reported can be found by name later.
-      const isKnown = !session.isDurable && this.reported.has(nameOf(session.clientId));
-      if (found.size >= CANDIDATES_MAX && !isKnown) continue;
-      const view = { client: nameOf(session.clientId), waiting, bytes, session };
-      found.set(view.client, view);
-      if (isFull(session) && waiting > (fullest?.waiting ?? 0)) fullest = view;
+      if (found.size < CANDIDATES_MAX || (!session.isDurable && this.reported.has(queue.client)))
+        found.set(queue.client, queue);
     }
-    this.#longest = longest;
-    this.#evaluate(found, many);
-    this.#reportDropped(fullest);
+    const backlogs = counter.report;
+    this.#last = { longest, backlogs };
+    this.#reportChanges(found, backlogs);
+    this.#reportDropped(backlogs);
     return Math.max(POLL_MS, scanned * POLL_MS_PER_SESSION);
   }
 
@@ -126,18 +131,18 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
     }
   }
 
-  #evaluate(found: ReadonlyMap<string, QueueView>, many: number): void {
+  #reportChanges(found: ReadonlyMap<string, SessionQueue>, { count }: BacklogReport): void {
     const now = this.#deps.clock.wall();
-    const emit = (view: QueueView, present: string, ranks: Omit<Reported, 'event'>): void => {
-      const { client, waiting, bytes, session } = view;
-      const awaySince = session?.detachedAt ?? null;
+    const emit = (view: SessionQueue, present: string, ranks: Omit<Reported, 'event'>): void => {
+      const { client, waiting, bytes, awaySince } = view;
       const since = awaySince === null ? '' : minuteText(awaySince);
-      const fields = { client, present, waiting, bytes, since, clients: many };
+      const fields = { client, present, waiting, bytes, since, clients: count };
       this.remember(client, { ...ranks, event: this.#deps.recorder.emit({ type: 'queue', fields }) });
     };
     for (const [client, reported] of this.reported) {
       const { peak, at } = reported;
-      const view = found.get(client) ?? this.#viewOf(client);
+      // The check has skipped a client that reads again, or whose session has ended.
+      const view = found.get(client) ?? queueOf(client, this.#deps.broker.sessionOf(client));
       const [rank, left] = [this.#rankOf(view, 1), this.#rankOf(view, 2)];
       const isOld = now - at >= SLOT_MS;
       if (rank > reported.rank && (isOld || rank > peak))
@@ -160,37 +165,31 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
     this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
   }
 
-  #reportDropped(fullest: QueueView | null): void {
+  #reportDropped({ full }: BacklogReport): void {
     const { broker, recorder, clock } = this.#deps;
     const messages = broker.droppedMessages - this.#dropped.before;
     if (messages <= 0 || clock.now() - this.#dropped.at < DROPPED_MS) return;
     this.#dropped = { before: broker.droppedMessages, at: clock.now() };
     recorder.emit({
       type: 'dropped',
-      fields: { messages, client: fullest?.client ?? '', queue: '', why: '' },
+      fields: { messages, client: full?.client ?? '', queue: '', why: '' },
     });
   }
 
-  /**
-   * Returns the current queue of a reported client that the check has skipped: it reads again, has disconnected, or
-   * its session has ended.
-   */
-  #viewOf(client: string): QueueView {
-    const session = this.#deps.broker.sessionOf(client);
-    return { client, session, waiting: session?.queue.length ?? 0, bytes: session?.queue.bytes ?? 0 };
-  }
-
-  /** Returns how many levels the queue would pass if it were `times` as large. */
-  #rankOf(size: Size, times: number): number {
-    const passed = (of: keyof Size): number =>
-      this.#levels[of].filter((level) => size[of] * times > level).length;
-    return passed('waiting') + passed('bytes');
+  #rankOf(size: QueueSize, times: number): number {
+    return backlogRank(size, this.#levels, times);
   }
 }
 
-const levelsOf = ({ triggers, limits }: Settings): Levels => ({
-  waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'queue', 'waiting')],
-  bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'queue', 'bytes')],
+const levelsOf = ({ triggers, limits }: Settings): BacklogLevels =>
+  backlogLevels(limits, (field) => triggerThresholds(triggers, 'queue', field));
+
+/** `session`: null if it has ended. */
+const queueOf = (client: string, session: Session | null): SessionQueue => ({
+  client,
+  waiting: session?.queue.length ?? 0,
+  bytes: session?.queue.bytes ?? 0,
+  awaySince: session?.detachedAt ?? null,
 });
 
 /** Returns a short name without control characters, which could affect a terminal. */
@@ -198,8 +197,3 @@ const nameOf = (clientId: string): string =>
   clientId.slice(0, CLIENT_MAX).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
 
 const isLonger = (a: Session, b: Session): boolean => a.queue.length > b.queue.length;
-
-/** Returns true if another message of average length would not fit. */
-function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
-  return length >= bounds.messages || bytes + bytes / Math.max(length, 1) > bounds.bytes;
-}

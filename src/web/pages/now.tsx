@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { syncText, PAIR_SUBJECT, lostContactTexts } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
-import { FlowBanner, ProblemsCard } from '../problems.tsx';
+import { FlowBanner, InfoCard, ProblemsCard } from '../problems.tsx';
 import { TrafficCard } from '../traffic.tsx';
 import { activeIn, isActive, isVerdictInDoubt, stateIn } from '../active.ts';
 import { post } from '../api.ts';
@@ -57,6 +57,7 @@ export function NowPage(): JSX.Element {
       {/* The verdict has its own next step. */}
       <ProblemsCard problems={problems.filter(({ subject }) => subject !== PAIR_SUBJECT)} more={more} />
       <ServersCard pair={pair} />
+      <InfoCard info={pair.open?.info} />
       <NamedQueuesCard pair={pair} except={listed('queue')} />
       <TrafficCard />
       {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? <DeviceAddressesCard /> : <ClientWaitsCard isBrief />}

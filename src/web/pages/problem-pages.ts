@@ -18,6 +18,8 @@ export const PROBLEM_PAGES: Readonly<Record<Problem['area'], string> & Partial<R
   noAnswer: 'emergency',
   missingMessages: 'emergency#messages-that-were-set-aside',
   diskFull: 'recovery#full-disks',
+  sessionBacklog: 'daily#find-and-disconnect-clients',
+  sessionFull: 'daily#find-and-disconnect-clients',
   slowLine: 'line',
   oldBranch: 'xa',
   limitReached: 'limits',

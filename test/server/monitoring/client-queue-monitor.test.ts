@@ -135,6 +135,7 @@ test('of 10,000 clients that do not read twenty are told in an hour, and it says
   await clock.run(HOUR / 2);
   expect(events).toHaveLength(20);
   expect(events[0]?.fields).toMatchObject({ client: 'device-99', clients: 10_000 });
+  expect(watch.backlogs).toMatchObject({ count: 10_000, longest: [{ client: 'device-99' }, {}, {}] });
   // They start and stop reading all the time.
   for (let round = 0; round < 10; round += 1) {
     all(round % 2 === 0 ? 10 : 20_000);
@@ -176,6 +177,22 @@ test('messages that were dropped are told every ten minutes at most, with the cl
     { messages: 10, client: 'scanner-7', queue: '', why: '' },
     { messages: 100, client: 'scanner-7', queue: '', why: '' },
   ]);
+});
+
+test('the list of problems has the sessions that events report, also at the level of a trigger, until they are read', async () => {
+  const { clock, server, waits } = watched({ early: asks(100) });
+  const { watch, said } = server();
+  watch.update(true);
+  waits('at the level', 100);
+  await clock.run(30_000);
+  expect([said(), watch.backlogs]).toEqual([[], null]);
+  waits('above', 101, 5);
+  await clock.run(30_000);
+  const above = { client: 'above', waiting: 101, bytes: 10_100, awaySince: 5 };
+  expect([said(), watch.backlogs]).toEqual([['above grows 101'], { count: 1, longest: [above], full: null }]);
+  waits('above', 0);
+  await clock.run(30_000);
+  expect([said(), watch.backlogs]).toEqual([['above read again 0'], null]);
 });
 
 test('what a client calls itself moves no cursor', async () => {
