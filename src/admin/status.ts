@@ -6,7 +6,7 @@ import type {
   FailedCheck,
   DropAccount,
   ForwardReport,
-  BacklogReport,
+  SessionQueuesReport,
   BranchReport,
   LimitReport,
   MoreQueues,
@@ -71,7 +71,7 @@ export type ServerStatus = ReportedStatus &
     /** Present if `queues` has only the worst. */
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
-    sessionBacklogs?: BacklogReport;
+    sessionQueues?: SessionQueuesReport;
     /** Missing messages about which an operator must decide. Absent if there are none, and in older releases. */
     salvage?: readonly SalvageReport[];
     /** Absent in older releases. */

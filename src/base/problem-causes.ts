@@ -97,8 +97,8 @@ export const PROBLEM_CAUSES = {
   ),
   clientsNotRead: cause('queue', 'minor', 'clients are not read, because their messages wait'),
   unlistedQueues: cause('queue', 'minor', 'more than 100 queues have a problem (only in alerts)'),
-  sessionBacklog: cause('queue', 'info', 'an MQTT session has a backlog'),
-  sessionFull: cause('queue', 'info', 'the queue of an MQTT session is full'),
+  sessionQueueLong: cause('queue', 'info', 'the queue of an MQTT session is long'),
+  sessionQueueFull: cause('queue', 'info', 'the queue of an MQTT session is full'),
 
   forwardNotDeclared: holding('forward', 'critical', 'it collects nothing yet'),
   forwardFull: holding('forward', 'critical', 'its queue is full'),

@@ -75,7 +75,7 @@ export type ServerContext = Pick<
     metadata: ReplicatedMetadata;
     changes: MetadataUpdates;
     recorder: EventRecorder;
-    queueMonitor: Pick<ClientQueueMonitor, 'longest' | 'backlogs'>;
+    queueMonitor: Pick<ClientQueueMonitor, 'longest' | 'report'>;
     queueMeter: QueueMeter;
     worstQueues: Pick<WorstQueues, 'current'>;
     dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;

@@ -76,14 +76,15 @@ export {
 } from './problem.ts';
 export { FLOW_WORDS, openProblems, type OpenProblems } from './problems.ts';
 export {
-  BacklogCounter,
-  backlogLevels,
-  backlogRank,
-  type BacklogLevels,
-  type BacklogReport,
+  isSessionQueueFull,
+  SessionQueueCounter,
+  sessionQueueLevels,
+  levelsPassed,
+  type QueueLevels,
+  type SessionQueuesReport,
   type QueueSize,
   type SessionQueue,
-} from './session-backlog.ts';
+} from './session-queues.ts';
 export { type LimitReport } from './limit-problem.ts';
 export {
   BEFORE_FORCE_TEXT,

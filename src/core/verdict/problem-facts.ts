@@ -35,7 +35,7 @@ import {
 } from './queue-report.ts';
 import type { ReportedStatus } from './reported-status.ts';
 import { lossFacts, type Losses } from './salvage-report.ts';
-import { backlogFacts, type BacklogReport } from './session-backlog.ts';
+import { sessionQueueFacts, type SessionQueuesReport } from './session-queues.ts';
 import { frequentRepairs, type IntegrityReport } from './store-report.ts';
 import { unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 
@@ -70,7 +70,7 @@ export type ProblemStatus = ReportedStatus &
     queues?: Listed<QueueReport>;
     moreQueues?: MoreQueues | undefined;
     dropAccounts?: Listed<DropAccount>;
-    sessionBacklogs?: BacklogReport | undefined;
+    sessionQueues?: SessionQueuesReport | undefined;
     services?: Listed<{
       name: string;
       state: string;
@@ -145,7 +145,7 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   if (active !== undefined) yield* messageFacts(active, active.pairTime ?? now);
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
   if (active !== undefined) yield* memoryFacts(active);
-  yield* backlogFacts(active?.sessionBacklogs);
+  yield* sessionQueueFacts(active?.sessionQueues);
   yield* limitFacts(active?.limits);
   yield* branchFacts(active?.xaBranches, active?.pairTime ?? now);
   yield* profileFacts(both);

@@ -9,7 +9,7 @@ import { PAIR_SUBJECT, type PairFact, type ProblemFact, type ServerFact, type Wo
 import { profileWording } from './profile-report.ts';
 import { throttlingText } from './replication-text.ts';
 import { lossWording } from './salvage-report.ts';
-import { backlogWording } from './session-backlog.ts';
+import { sessionQueueWording } from './session-queues.ts';
 import { frequentRepairsText } from './store-report.ts';
 
 export const RENEW_CERTIFICATE =
@@ -59,9 +59,9 @@ export function wordingOf(fact: ProblemFact): Wording {
       return limitWording(fact);
     case 'oldBranch':
       return branchWording(fact);
-    case 'sessionBacklog':
-    case 'sessionFull':
-      return backlogWording(fact);
+    case 'sessionQueueLong':
+    case 'sessionQueueFull':
+      return sessionQueueWording(fact);
     case 'listenerMissing':
       return {
         subject: 'Listeners',

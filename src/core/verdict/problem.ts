@@ -17,7 +17,7 @@ import type { LimitFact } from './limit-problem.ts';
 import type { ProfileFact } from './profile-report.ts';
 import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
 import type { LossFact } from './salvage-report.ts';
-import type { BacklogFact } from './session-backlog.ts';
+import type { SessionQueueFact } from './session-queues.ts';
 
 export const PAIR_SUBJECT = 'The pair';
 
@@ -105,7 +105,7 @@ export type ProblemFact =
   | MemoryFact
   | LimitFact
   | BranchFact
-  | BacklogFact
+  | SessionQueueFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 

@@ -23,7 +23,7 @@ export type OpenProblems = Readonly<{
   problems: readonly Problem[];
   /** Number of queues with problems that a short status leaves out. */
   more: number;
-  /** What is worth knowing, but can be normal. Absent if there is nothing. */
+  /** Absent if there are none. */
   info?: readonly Info[] | undefined;
 }>;
 

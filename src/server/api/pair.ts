@@ -41,7 +41,7 @@ const problemsShape = {
     problem.pick({ subject: true, area: true, causes: true, text: true, todo: true, command: true }),
   )
     .optional()
-    .describe('What is worth knowing, but can be normal. Absent if there is nothing.'),
+    .describe('The entries of the level `info`. Absent if there are none, and in older releases.'),
 };
 
 export const pairEndpoint = endpoint({

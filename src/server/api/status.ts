@@ -234,14 +234,16 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
-    sessionBacklogs: z
+    sessionQueues: z
       .object({
         count: z.number(),
         longest: listOf(sessionQueue),
         full: sessionQueue.nullable().describe('The longest queue that is full.'),
       })
       .optional()
-      .describe('The MQTT sessions that have a backlog, with the three longest. Updated every ten seconds.'),
+      .describe(
+        'The number of MQTT sessions with a long queue, and the three longest. The active server checks them every ten seconds, or less often with more than 100,000 sessions. Absent if its last check has found none, before its first check, and in older releases.',
+      ),
     problemsSince: z
       .record(z.string(), z.number())
       .optional()
@@ -396,7 +398,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const unsentAlerts = server.triggers.unsent();
   const { changedCertificate, unready } = server.readiness;
   const limits = server.limits.reports;
-  const sessionBacklogs = server.queueMonitor.backlogs;
+  const sessionQueues = server.queueMonitor.report;
   const failedChecks = server.guard.failures;
   const xaBranches = branchReport(server.broker);
   const current = status.current();
@@ -425,7 +427,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(queues.length === 0 ? {} : { queues }),
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
-    ...(sessionBacklogs && { sessionBacklogs }),
+    ...(sessionQueues && { sessionQueues }),
     memory: server.memory(),
     ...(limits.length === 0 ? {} : { limits }),
     ...(xaBranches && { xaBranches }),

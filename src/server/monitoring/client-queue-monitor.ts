@@ -5,11 +5,12 @@
 import { addToTopN, minuteText, type SlicedWork } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
 import {
-  BacklogCounter,
-  backlogLevels,
-  backlogRank,
-  type BacklogLevels,
-  type BacklogReport,
+  isSessionQueueFull,
+  SessionQueueCounter,
+  sessionQueueLevels,
+  levelsPassed,
+  type QueueLevels,
+  type SessionQueuesReport,
   type QueueSize,
   type SessionQueue,
 } from '../../core/verdict/index.ts';
@@ -64,11 +65,11 @@ export type ClientQueueMonitorDeps = ConditionMonitorDeps &
 
 export class ClientQueueMonitor extends ConditionMonitor<Reported> {
   readonly #deps: ClientQueueMonitorDeps;
-  #levels: BacklogLevels;
+  #levels: QueueLevels;
   /** Queue lengths of clients that were not reported, at the last check. */
   #previousLengths: ReadonlyMap<string, number> = new Map();
   #dropped = { before: 0, at: -Infinity };
-  #last: Readonly<{ longest: readonly Session[]; backlogs: BacklogReport }> | null = null;
+  #last: Readonly<{ longest: readonly Session[]; report: SessionQueuesReport }> | null = null;
 
   constructor(deps: ClientQueueMonitorDeps) {
     super(deps, { name: 'queues', form: 'list', type: 'queue', key: 'client' });
@@ -82,8 +83,8 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
   }
 
   /** Null if the last check has found nothing. */
-  get backlogs(): BacklogReport | null {
-    const found = this.#last?.backlogs;
+  get report(): SessionQueuesReport | null {
+    const found = this.#last?.report;
     return found && (found.count > 0 || found.full !== null) ? found : null;
   }
 
@@ -96,7 +97,7 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
 
   protected *check(): SlicedWork<number> {
     this.#updateLevels();
-    const counter = new BacklogCounter(this.#levels);
+    const counter = new SessionQueueCounter(this.#levels);
     const found = new Map<string, SessionQueue>();
     const longest: Session[] = [];
     let scanned = 0;
@@ -105,18 +106,21 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
       yield;
       const { length: waiting, bytes } = session.queue;
       if (waiting > 0) addToTopN(longest, session, isLonger, LONGEST_MAX);
-      // Skips short queues. If a reported client has at most half of the lowest level left, it is reading again.
-      if (this.#rankOf({ waiting, bytes }, 2) === 0) continue;
+      // If a reported client has at most half of the lowest level left, it is reading again.
+      const isShort = this.#rankOf({ waiting, bytes }, 2) === 0;
+      // A session keeps its limits until its client connects again, so even a short queue can be full.
+      if (isShort && !isSessionQueueFull({ waiting, bytes }, session.bounds)) continue;
       const queue = queueOf(nameOf(session.clientId), session);
       counter.add(queue, session.bounds);
+      if (isShort) continue;
       // Durable sessions that were reported can be found by name later.
       if (found.size < CANDIDATES_MAX || (!session.isDurable && this.reported.has(queue.client)))
         found.set(queue.client, queue);
     }
-    const backlogs = counter.report;
-    this.#last = { longest, backlogs };
-    this.#reportChanges(found, backlogs);
-    this.#reportDropped(backlogs);
+    const report = counter.report;
+    this.#last = { longest, report };
+    this.#reportChanges(found, report);
+    this.#reportDropped(report);
     return Math.max(POLL_MS, scanned * POLL_MS_PER_SESSION);
   }
 
@@ -131,7 +135,7 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
     }
   }
 
-  #reportChanges(found: ReadonlyMap<string, SessionQueue>, { count }: BacklogReport): void {
+  #reportChanges(found: ReadonlyMap<string, SessionQueue>, { count }: SessionQueuesReport): void {
     const now = this.#deps.clock.wall();
     const emit = (view: SessionQueue, present: string, ranks: Omit<Reported, 'event'>): void => {
       const { client, waiting, bytes, awaySince } = view;
@@ -165,7 +169,7 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
     this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
   }
 
-  #reportDropped({ full }: BacklogReport): void {
+  #reportDropped({ full }: SessionQueuesReport): void {
     const { broker, recorder, clock } = this.#deps;
     const messages = broker.droppedMessages - this.#dropped.before;
     if (messages <= 0 || clock.now() - this.#dropped.at < DROPPED_MS) return;
@@ -177,12 +181,12 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
   }
 
   #rankOf(size: QueueSize, times: number): number {
-    return backlogRank(size, this.#levels, times);
+    return levelsPassed(size, this.#levels, times);
   }
 }
 
-const levelsOf = ({ triggers, limits }: Settings): BacklogLevels =>
-  backlogLevels(limits, (field) => triggerThresholds(triggers, 'queue', field));
+const levelsOf = ({ triggers, limits }: Settings): QueueLevels =>
+  sessionQueueLevels(limits, (field) => triggerThresholds(triggers, 'queue', field));
 
 /** `session`: null if it has ended. */
 const queueOf = (client: string, session: Session | null): SessionQueue => ({

@@ -61,9 +61,14 @@ function watched(triggers: Triggers = {}) {
     };
   };
   /** Queues this many messages for the client. */
-  const waits = (clientId: string, length: number, detachedAt: number | null = null): void => {
+  const waits = (
+    clientId: string,
+    length: number,
+    detachedAt: number | null = null,
+    messages = limits.messages,
+  ): void => {
     const queue = { length, bytes: length * 100 };
-    const bounds = { ...limits, whenFull: 'dropOldest' };
+    const bounds = { ...limits, messages, whenFull: 'dropOldest' };
     sessions.set(clientId, { clientId, queue, bounds, detachedAt } as unknown as Session);
   };
   return { clock, broker, server, waits };
@@ -135,7 +140,7 @@ test('of 10,000 clients that do not read twenty are told in an hour, and it says
   await clock.run(HOUR / 2);
   expect(events).toHaveLength(20);
   expect(events[0]?.fields).toMatchObject({ client: 'device-99', clients: 10_000 });
-  expect(watch.backlogs).toMatchObject({ count: 10_000, longest: [{ client: 'device-99' }, {}, {}] });
+  expect(watch.report).toMatchObject({ count: 10_000, longest: [{ client: 'device-99' }, {}, {}] });
   // They start and stop reading all the time.
   for (let round = 0; round < 10; round += 1) {
     all(round % 2 === 0 ? 10 : 20_000);
@@ -185,14 +190,29 @@ test('the list of problems has the sessions that events report, also at the leve
   watch.update(true);
   waits('at the level', 100);
   await clock.run(30_000);
-  expect([said(), watch.backlogs]).toEqual([[], null]);
+  expect([said(), watch.report]).toEqual([[], null]);
   waits('above', 101, 5);
   await clock.run(30_000);
   const above = { client: 'above', waiting: 101, bytes: 10_100, awaySince: 5 };
-  expect([said(), watch.backlogs]).toEqual([['above grows 101'], { count: 1, longest: [above], full: null }]);
+  expect([said(), watch.report]).toEqual([['above grows 101'], { count: 1, longest: [above], full: null }]);
   waits('above', 0);
   await clock.run(30_000);
-  expect([said(), watch.backlogs]).toEqual([['above read again 0'], null]);
+  expect([said(), watch.report]).toEqual([['above read again 0'], null]);
+});
+
+test.each([
+  ['behind 1,000 long queues', 1_000, limits.messages],
+  ['that still has an earlier, lower limit', 0, 100],
+])('the list and the event name a full queue %s', async (_, others, limit) => {
+  const { clock, server, waits, broker } = watched();
+  const { watch, events } = server();
+  watch.update(true);
+  for (let n = 0; n < others; n += 1) waits(`device-${n}`, 6_000);
+  waits('scanner-7', limit, null, limit);
+  broker.droppedMessages += 1;
+  await clock.run(30_000);
+  expect(watch.report?.full).toMatchObject({ client: 'scanner-7' });
+  expect(events.find(({ type }) => type === 'dropped')?.fields).toMatchObject({ client: 'scanner-7' });
 });
 
 test('what a client calls itself moves no cursor', async () => {

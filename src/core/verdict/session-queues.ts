@@ -6,19 +6,19 @@ export type QueueSize = Readonly<{ waiting: number; bytes: number }>;
 /** `client`: the start of its ID, safe to print. `awaySince`: null while it is connected. */
 export type SessionQueue = QueueSize & Readonly<{ client: string; awaySince: number | null }>;
 
-/** `count`: the sessions that have a backlog. `longest`: a few of them. `full`: the longest queue that is full. */
-export type BacklogReport = Readonly<{
+/** `count`: the queues that are long. `longest`: a few of them. `full`: the longest queue that is full. */
+export type SessionQueuesReport = Readonly<{
   count: number;
   longest: readonly SessionQueue[];
   full: SessionQueue | null;
 }>;
 
-export type BacklogFact =
-  | Readonly<{ cause: 'sessionFull'; full: SessionQueue }>
-  | Readonly<{ cause: 'sessionBacklog'; count: number; longest: readonly SessionQueue[] }>;
+export type SessionQueueFact =
+  | Readonly<{ cause: 'sessionQueueFull'; full: SessionQueue }>
+  | Readonly<{ cause: 'sessionQueueLong'; count: number; longest: readonly SessionQueue[] }>;
 
-/** A queue above any of these is a backlog. They are not sorted, because only the number of passed ones counts. */
-export type BacklogLevels = Readonly<Record<keyof QueueSize, readonly number[]>>;
+/** A queue above any of these is long. They are not sorted, because only the number of passed ones counts. */
+export type QueueLevels = Readonly<Record<keyof QueueSize, readonly number[]>>;
 
 type Limits = Readonly<{ messages: number; bytes: number }>;
 
@@ -26,63 +26,65 @@ const WAITING_USUAL = 10_000;
 const NAMED_MAX = 3;
 
 /** `ofTriggers`: returns the further levels that triggers ask for. */
-export const backlogLevels = (
+export const sessionQueueLevels = (
   limits: Limits,
   ofTriggers: (field: keyof QueueSize) => readonly number[],
-): BacklogLevels => ({
+): QueueLevels => ({
   waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...ofTriggers('waiting')],
   bytes: [limits.bytes / 2, ...ofTriggers('bytes')],
 });
 
 /** Returns how many levels the queue would pass if it were `times` as large. */
-export function backlogRank({ waiting, bytes }: QueueSize, levels: BacklogLevels, times = 1): number {
+export function levelsPassed({ waiting, bytes }: QueueSize, levels: QueueLevels, times = 1): number {
   let rank = 0;
   for (const level of levels.waiting) if (waiting * times > level) rank += 1;
   for (const level of levels.bytes) if (bytes * times > level) rank += 1;
   return rank;
 }
 
+/** Returns true if another message of average length would not fit. */
+export const isSessionQueueFull = ({ waiting, bytes }: QueueSize, limits: Limits): boolean =>
+  waiting >= limits.messages || bytes + bytes / Math.max(waiting, 1) > limits.bytes;
+
 /** Builds the report, one queue at a time. */
-export class BacklogCounter {
-  readonly #levels: BacklogLevels;
+export class SessionQueueCounter {
+  readonly #levels: QueueLevels;
   readonly #longest: SessionQueue[] = [];
   #count = 0;
   #full: SessionQueue | null = null;
 
-  constructor(levels: BacklogLevels) {
+  constructor(levels: QueueLevels) {
     this.#levels = levels;
   }
 
-  get report(): BacklogReport {
+  get report(): SessionQueuesReport {
     return { count: this.#count, longest: this.#longest, full: this.#full };
   }
 
-  /** `limits`: those of this queue. It is full if another message of average length would not fit. */
+  /** `limits`: those of this queue. */
   add(queue: SessionQueue, limits: Limits): void {
-    const { waiting, bytes } = queue;
-    const isFull = waiting >= limits.messages || bytes + bytes / Math.max(waiting, 1) > limits.bytes;
-    if (isFull && waiting > (this.#full?.waiting ?? 0)) this.#full = queue;
-    if (backlogRank(queue, this.#levels) === 0) return;
+    if (isSessionQueueFull(queue, limits) && queue.waiting > (this.#full?.waiting ?? 0)) this.#full = queue;
+    if (levelsPassed(queue, this.#levels) === 0) return;
     this.#count += 1;
     addToTopN(this.#longest, queue, (a, b) => a.waiting > b.waiting, NAMED_MAX);
   }
 }
 
-export function* backlogFacts(report: BacklogReport | undefined): Generator<BacklogFact> {
+export function* sessionQueueFacts(report: SessionQueuesReport | undefined): Generator<SessionQueueFact> {
   if (report === undefined) return;
   const { count, longest, full } = report;
-  if (count > 0) yield { cause: 'sessionBacklog', count, longest };
-  if (full !== null) yield { cause: 'sessionFull', full };
+  if (count > 0) yield { cause: 'sessionQueueLong', count, longest };
+  if (full !== null) yield { cause: 'sessionQueueFull', full };
 }
 
-export const backlogWording = (fact: BacklogFact) => ({
+export const sessionQueueWording = (fact: SessionQueueFact) => ({
   subject: 'MQTT sessions',
   text:
-    fact.cause === 'sessionFull'
+    fact.cause === 'sessionQueueFull'
       ? `the queue of ${JSON.stringify(fact.full.client)} is full`
-      : `${countWithNoun(fact.count, 'session has', 'sessions have')} a backlog${fact.count > fact.longest.length ? ', among them' : ':'} ${fact.longest.map(queueText).join(', ')}`,
+      : `${countWithNoun(fact.count, 'session has', 'sessions have')} a long queue${fact.count > fact.longest.length ? ', among them' : ':'} ${fact.longest.map(queueText).join(', ')}`,
   todo: 'make sure that these clients connect and read, or end the sessions that nobody needs',
-  command: 'lockstep clients list --sort longest',
+  command: 'lockstep clients list --all --sort longest',
 });
 
 const queueText = ({ client, waiting, bytes, awaySince }: SessionQueue): string =>

@@ -14,7 +14,7 @@ import { PairUnderTest, shippedTimeouts } from '../support/processes/pair.ts';
 const SOON = { timeout: 40_000, interval: 250 };
 const DEVICE = '<b>scanner-7</b>';
 
-test('the list names a session with a backlog as info, also after a switchover, until it is read', async () => {
+test('the list names a session with a long queue as info, also after a switchover, until it is read', async () => {
   const pair = await PairUnderTest.create([...shippedTimeouts('default'), 'mqtt.queueMessagesMax=100']);
   onTestFinished(() => Promise.all([closeBrowser(), pair.close()]).then(() => undefined));
   const health = async (): Promise<number> =>
@@ -37,10 +37,11 @@ test('the list names a session with a backlog as info, also after a switchover, 
   await Promise.all(Array.from({ length: 100 }, () => sender.publishAsync('jobs', 'x', { qos: 1 })));
   await sender.endAsync();
 
-  await expect.poll(causes, SOON).toEqual(['sessionBacklog', 'sessionFull']);
+  await expect.poll(causes, SOON).toEqual(['sessionQueueLong', 'sessionQueueFull']);
   const { code, output } = await pair.run('problems --on', 'secondary');
   expect(output).toMatch(/No open problems\.\n\nMQTT sessions {2}\(info\)\n.*scanner-7.* \(100 messages/);
   expect([code, await health(), (await list()).problems]).toEqual([0, 200, []]);
+  expect((await pair.run('clients list --all --sort longest --on', 'primary')).output).toContain(DEVICE);
   expect(await pair.run('problems --nagios --on', 'primary')).toMatchObject({ code: 0 });
   expect((await pair.run('status --json --on', 'primary')).output).not.toContain('MQTT sessions');
 
@@ -49,7 +50,7 @@ test('the list names a session with a backlog as info, also after a switchover, 
   expect([await isTooWide(page), await axeViolations(page)]).toEqual([false, []]);
 
   expect(await pair.run('switchover --on', 'primary')).toMatchObject({ code: 0 });
-  await expect.poll(causes, SOON).toEqual(['sessionBacklog', 'sessionFull']);
+  await expect.poll(causes, SOON).toEqual(['sessionQueueLong', 'sessionQueueFull']);
   const reader = await connect('secondary');
   await expect.poll(causes, SOON).toBeUndefined();
   await reader.endAsync();
