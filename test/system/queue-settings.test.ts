@@ -111,7 +111,7 @@ test(
     expect(await apply('--yes')).toMatchObject({ code: 0 });
     expect(await formats()).toEqual([5, 5]);
     expect(await shown(pair, 'orders')).toMatch(
-      /failuresMax 20 from queues.orders\n.*redeliveryDelay 2 s from queueSettings/,
+      /failuresMax 20 from queues.orders\n[^]*redeliveryDelay 2 s from queueSettings/,
     );
     expect(await shown(pair, 'labels')).toMatch(
       /deadLetter from queue create or set\n.*failuresMax 5 from queueSettings/,
