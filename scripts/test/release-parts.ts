@@ -1,4 +1,5 @@
 /** The parts of the release check, and what each needs. Source: docs/internals/releasing.md. */
+import { join } from 'node:path';
 import { OTHER_VERSIONS, SUPPORTED, whyOnlyOwnNode } from '../node/versions.ts';
 import { CROSS_COMPILER } from '../package/architecture.ts';
 import { whyNoArmNode } from '../package/arm-node.ts';
@@ -49,8 +50,14 @@ const commands = (name: string, scripts: readonly string[], lacks: readonly Lack
     lacks,
   );
 
+/** The part `exploration` runs the same rounds. */
+const withoutExploration = (group: Group): Group => ({
+  ...group,
+  files: group.files.filter((file) => file !== join('test', 'system', 'exploration.test.ts')),
+});
+
 export const releaseParts = (): Part[] => [
-  ...part('long', [longForms()], lacksOfLongTests()),
+  ...part('long', [withoutExploration(longForms())], lacksOfLongTests()),
   ...part('long', sweepOnOldest(), []),
   ...commands('soak', ['soak']),
   ...SUPPORTED.flatMap((major) =>
