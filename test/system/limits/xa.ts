@@ -1,4 +1,5 @@
 /** Rows for prepared XA branches. */
+import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import { LIMITS } from '../../../src/base/index.ts';
 import { XaClient, xidOf } from '../../support/clients/xa-client.ts';
@@ -8,6 +9,8 @@ import type { Site } from './site.ts';
 
 const ROLLED_BACK = 100;
 const connect = (site: Site): Promise<XaClient> => XaClient.real(site.port('openwire'));
+/** As a transaction manager, the checks use no XID twice. A takeover may still know a branch that was just rolled back. */
+const newXid = (): string => xidOf(randomUUID());
 const longest = (n: number): string => xidOf(String(n).padEnd(LIMITS.xidBytes - 1, '.'));
 
 /** Runs `each` for the numbers below `count`, on a few connections with many branches at a time. */
@@ -63,7 +66,7 @@ export const MOST_BRANCHES: Row = {
     );
     return {
       check: async () => {
-        await expectRefusal(site, xidOf('more'), '', 'no space for another');
+        await expectRefusal(site, newXid(), '', 'no space for another');
         const client = await connect(site);
         expect([
           await client.ask(longest(-1), 'commitPrepared'),
@@ -104,7 +107,7 @@ export const LARGEST_BRANCHES: Row = {
     ).toBe('ok');
     client.close();
     return {
-      check: () => expectRefusal(site, xidOf('more'), 'x'.repeat(4_000), 'no space for another'),
+      check: () => expectRefusal(site, newXid(), 'x'.repeat(4_000), 'no space for another'),
       use: async () =>
         expect(await site.lockstep('transaction show', xids[1])).toContain('50,000 messages from'),
       remove: async () => {
