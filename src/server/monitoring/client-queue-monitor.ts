@@ -1,6 +1,6 @@
 /**
- * Measures the queues of MQTT sessions for the list of problems, and turns changes of its findings into events, for a
- * few clients. It reads their lengths every ten seconds, a few in each turn, instead of counting every message.
+ * Measures the queues of MQTT sessions for the list of problems, and reports changes as events. Only a few clients are
+ * reported. It reads the lengths every ten seconds, a few in each turn, instead of counting every message.
  */
 import { addToTopN, minuteText, type SlicedWork } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';

@@ -9,7 +9,7 @@ import type { Site } from './site.ts';
 
 const ROLLED_BACK = 100;
 const connect = (site: Site): Promise<XaClient> => XaClient.real(site.port('openwire'));
-/** As a transaction manager, the checks use no XID twice. A takeover may still know a branch that was just rolled back. */
+/** Transaction managers use no XID twice. After a takeover, the pair may refuse one that was just rolled back. */
 const newXid = (): string => xidOf(randomUUID());
 const longest = (n: number): string => xidOf(String(n).padEnd(LIMITS.xidBytes - 1, '.'));
 
