@@ -127,7 +127,7 @@ export default defineConfig({
         ? [project('long', { include: ['test/long/**/*.test.ts'] })]
         : []),
     ],
-    // test/support/free-ports.ts has ports for four workers. Many tests of `npm test` wait more than they compute.
+    // Many tests of `npm test` wait more than they compute.
     maxWorkers: availableParallelism() >= 6 ? 4 : sharesProcesses ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
