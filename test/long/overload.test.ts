@@ -7,7 +7,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { offerTo, peakOf, PROTOCOLS } from '../../scripts/bench/overload-traffic.ts';
 import { memoryMiB } from '../../scripts/bench/processes.ts';
 import { quantile } from '../../scripts/bench/statistics.ts';
@@ -55,7 +55,6 @@ async function start(timeouts: Timeouts = 'short') {
     200,
   );
   onTestFinished(() => clearInterval(sampler));
-  onTestFailed(() => console.log(pair.transcript()));
   await pause(2_000);
   const states = servers.map((server) => server.states());
   const expectNoTakeover = (): void =>

@@ -264,7 +264,7 @@ const socketTo =
       .on('error', () => undefined);
     const until = (isSo: () => boolean): Promise<void> =>
       new Promise((resolve) => {
-        const check = (): void => void (isSo() && waiting.delete(check) && resolve());
+        const check = (): void => void ((isSo() || socket.closed) && waiting.delete(check) && resolve());
         waiting.add(check);
         check();
       });

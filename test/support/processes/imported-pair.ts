@@ -11,7 +11,7 @@ import { freshPair } from './traffic.ts';
 /** `kind`: that of its only connector. `port`: where the active server has this listener. */
 export async function importedPair(conf: string, kind: ListenerKind, sets: readonly string[] = []) {
   const [pair, first] = await Promise.all([freshPair(sets), freePorts(2)]);
-  onTestFailed(() => console.log(`The pair's ports: ${first} and ${first + 1}\n${pair.transcript()}`));
+  onTestFailed(() => console.log(`The pair's ports: ${first} and ${first + 1}`));
   const made = join(pair.home, 'made');
   const command = [pair.hosts.primary.main, 'import', 'activemq', conf, '--directory', made];
   const { stdout } = await promisify(execFile)(process.execPath, command, { env: pair.environment });

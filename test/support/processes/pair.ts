@@ -358,10 +358,13 @@ export class PairUnderTest {
     return { code, output: server.lines.join('\n') };
   }
 
-  /** The output of each server, for a test that fails. */
+  /** The output of each server and command, for a test that fails. */
   transcript(): string {
     return this.#all
-      .map((server) => `--- ${server.name} (${server.pid})\n${server.lines.join('\n')}`)
+      .map(({ name, pid, lines, process }) => {
+        const end = process.exitCode ?? process.signalCode ?? 'none';
+        return `--- ${name} (${pid}, exit: ${end})\n${lines.join('\n')}`;
+      })
       .join('\n');
   }
 

@@ -1,5 +1,5 @@
 /** A pair with the timeouts that users have, on a slow line, and what the tests of such a pair share. */
-import { expect, onTestFailed, onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import type { DoctorReport } from '../../../src/core/doctor/index.ts';
 import { checkDelivery, connected, Publisher, Subscriber } from '../clients/mqtt-js.ts';
@@ -19,7 +19,6 @@ export async function slowPair({ timeouts = 'default', sets = [], mtu, ...settin
   // Older releases don't know that key.
   const timing = shippedTimeouts(timeouts).filter((set) => !set.includes('ackDelayMax'));
   const pair = await freshPair([...timing, 'backchannel.dialInterval=250', ...sets]);
-  onTestFailed(() => console.log(pair.transcript()));
   return { pair, line: await SlowLine.between(pair, settings, mtu) };
 }
 

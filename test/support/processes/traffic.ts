@@ -2,15 +2,16 @@
  * The start and end of nearly every system test: a pair, publishers and a durable subscriber, and the check
  * at the end. Everything is removed after the test.
  */
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFailed, onTestFinished } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
 import { connected, checkDelivery, Publisher, Subscriber } from '../clients/mqtt-js.ts';
 import { PairUnderTest } from './pair.ts';
 
-/** A pair that has not been started. */
+/** A pair that has not been started. If the test fails, it prints what the pair's processes have written. */
 export async function freshPair(sets: readonly string[] = []): Promise<PairUnderTest> {
   const pair = await PairUnderTest.create(sets);
   onTestFinished(() => pair.close());
+  onTestFailed(() => console.log(pair.transcript().replace(/^(.{400}).+/gm, '$1…')));
   return pair;
 }
 

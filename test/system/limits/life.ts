@@ -1,6 +1,5 @@
 /** Takes things at their limits through everything that a pair does with stored data. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { onTestFailed } from 'vitest';
 import { SERVERS } from '../../../src/base/index.ts';
 import { HttpReceiver } from '../forwarding/http-receiver.ts';
 import { forwardsSetting } from '../forwarding/operations.ts';
@@ -53,7 +52,6 @@ export async function liveThrough({ settings, rows, forwards }: Life): Promise<v
     ...settings,
     ...(destinations === null ? [] : [forwardsSetting(forwards(destinations))]),
   ]);
-  onTestFailed(() => console.log(site.pair.transcript().replace(/^(.{400}).+/gm, '$1…')));
   const step = <T>(what: string, work: () => Promise<T>): Promise<T> => watched(site, what, work);
   const stored: [string, Stored][] = [];
   const each = async (verb: keyof Stored, when = ''): Promise<void> => {
