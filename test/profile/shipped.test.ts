@@ -1,4 +1,8 @@
-/** The shipped profiles: short, with the settings of the long ones, and ready for the examples of the manual. */
+/**
+ * The shipped profiles: short, with the settings of the long ones, and ready for the examples of the manual.
+ *
+ * @module-tag slow
+ */
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,6 +1,8 @@
 /**
  * Each run of REASONS.md (A1 to C9, G1, K1 to K11) as a readable transcript: the commands, and the output of both
  * servers. Source: PROTOCOL.md §2 to §6.
+ *
+ * @module-tag slow
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

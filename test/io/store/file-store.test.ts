@@ -1,6 +1,8 @@
 /**
  * What only happens with a real store directory: locks, damage and lost files. Source: PROTOCOL.md §1, §2
  * Tail, §5, §6.
+ *
+ * @module-tag slow
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';

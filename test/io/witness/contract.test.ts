@@ -1,4 +1,8 @@
-/** Runs the requirements for every arbiter on a real witness. */
+/**
+ * Runs the requirements for every arbiter on a real witness.
+ *
+ * @module-tag slow
+ */
 import { arbiterContract } from '../arbitration/arbiter-contract.ts';
 import { WitnessFixture } from './witness-fixture.ts';
 

@@ -1,4 +1,8 @@
-/** Every route against every role and grant, at a real port whose handlers do nothing. Source: docs/clients/access.md. */
+/**
+ * Every route against every role and grant, at a real port whose handlers do nothing. Source: docs/clients/access.md.
+ *
+ * @module-tag slow
+ */
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
 import { openApiPort, ROLES, type Permissions } from '../../../src/admin/index.ts';

@@ -1,4 +1,8 @@
-/** Operators find, move, copy, delete, export and import messages in a simulated pair. Source: docs/operate/queues.md. */
+/**
+ * Operators find, move, copy, delete, export and import messages in a simulated pair. Source: docs/operate/queues.md.
+ *
+ * @module-tag slow
+ */
 import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';

@@ -1,6 +1,8 @@
 /**
  * The result of a message by e-mail or HTTP: sent, to be retried, or permanently refused. With real servers
  * on loopback. Source: src/features/alerts/ports.ts.
+ *
+ * @module-tag slow
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
