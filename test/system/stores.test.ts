@@ -16,6 +16,7 @@ import {
   RELEASE_0_5,
   RELEASE_0_6,
   RELEASE_0_7,
+  RELEASE_0_8,
   journalOf,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -47,7 +48,7 @@ import { expectXa } from './stores/xa-contents.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 /** These are no releases. Later stores have the same formats, and more in them. */
-const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH, SIXTH];
+const BETWEEN_RELEASES = [SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH];
 const STORES = [
   FIRST,
   SECOND,
@@ -62,6 +63,7 @@ const STORES = [
   RELEASE_0_6,
   RELEASE_0_7,
   SEVENTH,
+  RELEASE_0_8,
 ];
 
 describe.each(STORES)('the stores of %s', (release) => {

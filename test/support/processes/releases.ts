@@ -40,6 +40,8 @@ export const RELEASE_0_6 = '8152dfd';
 export const RELEASE_0_7 = '25abd09';
 /** Names the stores of format 7, which have XA branches. */
 export const SEVENTH = 'format-7';
+/** Release 0.8.0. Journal and store have number 7. */
+export const RELEASE_0_8 = '5e4ba37f';
 
 /** Each release with its commit, the oldest first. */
 export const RELEASES = [
@@ -62,7 +64,7 @@ export const journalOf = (commit: string): number =>
     [FOURTH, RELEASE_0_4],
     [FIFTH, RELEASE_0_5],
     [SIXTH, RELEASE_0_6, RELEASE_0_7],
-    [SEVENTH],
+    [SEVENTH, RELEASE_0_8],
   ].findIndex((commits) => commits.includes(commit)) + 1;
 
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
