@@ -2,7 +2,7 @@
 # The secrets are in the file .env, next to this one. The image's command `secrets` prints its lines.
 
 x-container: &container
-  image: localhost/lockstep:0.8.0
+  image: localhost/lockstep:0.9.0
   restart: unless-stopped
   # The active server switches over before it stops.
   stop_grace_period: 90s

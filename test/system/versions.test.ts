@@ -161,7 +161,7 @@ describe.skipIf(released === null)('beside an older release', () => {
 
       await rm(store, { recursive: true });
       const from = primary.lines.length;
-      const remedy = /upgrade the secondary to release 0\.8\.0.*LS_PAIR_RELEASES/;
+      const remedy = /upgrade the secondary to release 0\.9\.0.*LS_PAIR_RELEASES/;
       const empty = pair.start('secondary');
       await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
       expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

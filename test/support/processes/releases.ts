@@ -52,6 +52,7 @@ export const RELEASES = [
   ['0.5.0', RELEASE_0_5],
   ['0.6.0', RELEASE_0_6],
   ['0.7.0', RELEASE_0_7],
+  ['0.8.0', RELEASE_0_8],
 ] as const;
 export const [LAST_VERSION, LAST_RELEASE] = required(RELEASES.at(-1), 'a release');
 
