@@ -3,7 +3,6 @@ import type { IncomingMessage } from 'node:http';
 import { parseEvents, type PairEvent } from '../core/events/index.ts';
 import type { ChangeBatch } from './batch-header.ts';
 import { AdminError, adminErrors } from './errors.ts';
-import type { OperatorChange } from './operators.ts';
 import type { ApiResponseBody, ApiRequestBody, EndpointSchemas, ApiQuery } from './endpoint-schema.ts';
 import type { ServerStatus } from './status.ts';
 import { AdminTransport, readResponseText, type AdminAddress, type AdminRequest } from './transport.ts';
@@ -28,8 +27,6 @@ type CallOptions = Readonly<{
   batch?: ChangeBatch | null;
   /** What to do if the server is too old for this request. */
   ifOld?: string;
-  /** The body contains a password. */
-  needsTls?: boolean;
 }>;
 
 type PathOf<O, M extends string> = { [K in keyof O]: K extends `${M} ${infer P}` ? P : never }[keyof O];
@@ -121,12 +118,11 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       timeoutMs = COMMAND_MS_MAX + (this.#target.endMs ?? 0),
       batch = null,
       ifOld,
-      needsTls = false,
       query,
     }: CallOptions & Readonly<{ query?: ApiQuery<O[`POST ${P}`]> }> = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
     const found = await this.#request(
-      { method: 'POST', path: path + queryText(query), timeoutMs, batch, needsTls },
+      { method: 'POST', path: path + queryText(query), timeoutMs, batch },
       body,
       ifOld,
     );
@@ -147,8 +143,6 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       method,
       path: path + queryText(query),
       timeoutMs: method === 'GET' ? LIST_MS_MAX : COMMAND_MS_MAX,
-      // These can contain a password.
-      needsTls: method === 'POST' && ['/access', '/operators', '/directory-test'].includes(path),
     };
     if (!isText && method !== 'GET') return this.#request(spec, body);
     const { status, text } = await this.#transport
@@ -156,14 +150,6 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
       .catch((error: unknown) => this.#transport.throwNoResponse(error, spec.timeoutMs));
     if (status >= 400) this.#throwHttpError(status, parseJson(text));
     return isText ? text : text.length > PARSED_LENGTH_MAX ? Buffer.from(text) : parseJson(text);
-  }
-
-  /** Always uses TLS. */
-  async changeOperators(
-    change: OperatorChange,
-  ): Promise<ApiResponseBody<O['POST /operators']['responseSchema']>> {
-    const spec = { method: 'POST', path: '/operators', timeoutMs: COMMAND_MS_MAX, needsTls: true };
-    return (await this.#request(spec, change)) as ApiResponseBody<O['POST /operators']['responseSchema']>; // As above.
   }
 
   /**

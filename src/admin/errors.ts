@@ -9,7 +9,7 @@ export const adminErrors = {
   LS_ADMIN_CREDENTIALS: (address: string, why: string) =>
     `no request was sent to ${address}: ${why}. Check that you have permission to read the token and the CA certificate`,
   LS_ADMIN_UNTRUSTED: (address: string, why: string, isOperator = false) =>
-    `the certificate of ${address} is not trusted: ${why}. Use the pair's ca.crt. For a pair without certificates, use ${isOperator ? '--fingerprint' : `http://${address}`}`,
+    `the certificate of ${address} is not trusted: ${why}. Use the pair's ca.crt${isOperator ? '. For a pair without certificates, use --fingerprint' : ''}`,
   LS_ADMIN_FINGERPRINT: (address: string, found: string) =>
     `the login was not sent to ${address}, because its certificate has another fingerprint: ${found}. Run \`lockstep certificates --fingerprint\` on a server to see the right ones`,
   LS_ADMIN_LOGIN: () =>
@@ -21,7 +21,7 @@ export const adminErrors = {
   LS_ADMIN_PROXY: (address: string) =>
     `the proxy at ${address} has passed this request on without TLS. Let it connect with https://, or add its address to web.proxies if the network in between is private`,
   LS_ADMIN_NO_TLS: (address: string) =>
-    `no request was sent to ${address}, because it does not support TLS. Upgrade that server`,
+    `no request was sent to ${address}, because it does not answer with TLS, so another program has this port. Stop that program, or check admin.port and peer.adminPort`,
   LS_ADMIN_OLD: (address: string, todo: string) =>
     `${address} runs an older release that does not support this: ${todo}`,
   LS_ADMIN_ROLE: (name: string, role: string, wanted: string) =>

@@ -3,7 +3,7 @@
  * because a configuration names programs that the peer server runs.
  *
  * The connection uses TLS with a key derived from that secret, because a configuration can contain URLs with which
- * anyone can send messages. Older releases support only plain HTTP.
+ * anyone can send messages.
  *
  *     GET /peers/<pair>/<server>       authorization: Lockstep <number> <proof>
  *     { files: [{ name, text }], proof }
@@ -64,44 +64,36 @@ function decoded(name: string): string {
   }
 }
 
-/**
- * `isEncrypted`: false if the enterprise server has an older release, or is behind something that supports only plain
- * HTTP.
- */
-export type ConfigurationResponse = Readonly<{ files: ConfigurationFiles; isEncrypted: boolean }>;
-
 /** Requests a configuration. Rejects with one sentence if the server does not provide it. */
 export async function fetchConfiguration(
   url: string,
   secret: string,
   { pair, server }: ConfigurationRequest,
-): Promise<ConfigurationResponse> {
+): Promise<ConfigurationFiles> {
   if (secret === '')
     throw new Error(
       "enterprise.secret is empty in the profile, so the servers can't authenticate each other",
     );
   const nonce = randomBytes(16).toString('hex');
-  const send = (connection: RequestOptions): Promise<string> =>
-    fetchText(`${url.replace(/\/+$/, '')}/peers/${encodeURIComponent(pair)}/${server}`, {
-      headers: { authorization: `Lockstep ${nonce} ${proofOf(secret, 'question', nonce, pair, server)}` },
-      ...connection,
-    });
-  const { text, isEncrypted } = await send({
+  const text = await fetchText(`${url.replace(/\/+$/, '')}/peers/${encodeURIComponent(pair)}/${server}`, {
+    headers: { authorization: `Lockstep ${nonce} ${proofOf(secret, 'question', nonce, pair, server)}` },
     createConnection: ({ host, port }) => connectWithSecret(host, port, secret),
-  }).then(
-    (found) => ({ text: found, isEncrypted: true }),
-    async (error: unknown) => {
-      if (!isWrongSecret(error) && !isPlainHttp(error)) throw error;
-      return { text: await send({ agent: false }), isEncrypted: false };
-    },
-  );
+  }).catch((error: unknown) => {
+    if (isWrongSecret(error))
+      throw new Error('it is not an enterprise server, or uses another enterprise.secret');
+    if (isPlainHttp(error))
+      throw new Error(
+        "it does not answer with TLS. Use the enterprise server's admin port, and let any proxy pass TLS through",
+      );
+    throw error;
+  });
   const { files, proof } = JSON.parse(text) as { files?: ConfigurationFiles; proof?: string };
   if (
     files === undefined ||
     !isSameSecret(proof ?? '', proofOf(secret, 'answer', nonce, pair, server, files))
   )
     throw new Error('it could not authenticate itself; enterprise.secret must be the same on both servers');
-  return { files, isEncrypted };
+  return files;
 }
 
 const connectWithSecret = (
@@ -125,12 +117,7 @@ function fetchText(url: string, options: RequestOptions): Promise<string> {
       response.on('end', () => {
         clearTimeout(timer);
         if (response.statusCode === 200) settle(Buffer.concat(chunks).toString('utf8'));
-        else if (response.statusCode === 404)
-          reject(
-            new Error(
-              'it is not an enterprise server, has no configuration for this server, or uses another enterprise.secret',
-            ),
-          );
+        else if (response.statusCode === 404) reject(new Error('it has no configuration for this server'));
         else reject(new Error(whyIn(chunks) ?? `it responded with HTTP ${response.statusCode ?? 0}`));
       });
     });

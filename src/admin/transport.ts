@@ -1,5 +1,5 @@
-/** Carries the requests of the admin client over TLS or plain HTTP: connections, credentials and timeouts. */
-import { request, type IncomingMessage, type RequestOptions, type ClientRequest } from 'node:http';
+/** Carries the requests of the admin client over TLS, to a server that has proved who it is. */
+import { request, type IncomingMessage, type ClientRequest } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
@@ -19,16 +19,14 @@ type AdminCredentials = Readonly<{
   user?: string | undefined;
   /** If there are any, the server's certificate must have one of them, whoever has signed it. */
   fingerprints?: readonly string[];
-  /** Authorities that may have signed the server's certificate; null to connect without TLS. */
-  ca: readonly string[] | null;
+  /** Authorities that may have signed the server's certificate. */
+  ca: readonly string[];
 }>;
 
 export type AdminAddress = Readonly<{
   host: string;
   port: number;
   secret: string;
-  /** `offered`: falls back to plain HTTP for servers of the first release. */
-  tls?: 'offered' | 'required';
   /** Replaces the secret. Called before each request. Rejects with a sentence that names the file. */
   login?: () => Promise<AdminCredentials>;
   /** Added to each timeout, for a login that the server may have to wait for. */
@@ -43,11 +41,13 @@ export type AdminRequest = Readonly<{
   method: string;
   path: string;
   timeoutMs: number;
-  needsTls?: boolean;
   /** The response may take longer than the timeout, as long as data keeps arriving. */
   isLong?: boolean;
   batch?: ChangeBatch | null;
 }>;
+
+/** Every request names its connection, because Node's own would be unencrypted. */
+type Connection = Readonly<{ agent: KeepAliveConnection } | { createConnection: () => TLSSocket }>;
 
 export class AdminTransport {
   readonly address: string;
@@ -94,14 +94,10 @@ export class AdminTransport {
     return { status: response.statusCode ?? 0, text: await readResponseText(response) };
   }
 
-  /**
-   * Sends a request over TLS. Falls back to plain HTTP only if the server does not support TLS, because in that
-   * case it has received nothing.
-   */
+  /** Sends a request. Nothing leaves before the server has proved the secret, or shown a trusted certificate. */
   async open(spec: AdminRequest, body: string): Promise<IncomingMessage> {
-    const { tls = 'offered', login } = this.#target;
+    const { login } = this.#target;
     if (login !== undefined) this.#login = await this.#readLogin(login);
-    if (this.#login?.ca === null) return this.#send(spec, body, { agent: false });
     const { fingerprints = [] } = this.#login ?? {};
     if (fingerprints.length > 0) {
       const socket = await connectPinned(
@@ -122,10 +118,9 @@ export class AdminTransport {
       if (login !== undefined) throw this.#untrustedError(error) ?? error;
       if (isWrongSecret(error))
         throw new AdminError('LS_ADMIN_TOKEN', `${this.address}: ${adminErrors.LS_ADMIN_TOKEN()}`);
-      if (!isPlainHttp(error)) throw error;
-      if (tls === 'required' || spec.needsTls === true)
+      if (isPlainHttp(error))
         throw new AdminError('LS_ADMIN_NO_TLS', adminErrors.LS_ADMIN_NO_TLS(this.address));
-      return this.#send(spec, body, { agent: false });
+      throw error;
     }
   }
 
@@ -160,11 +155,10 @@ export class AdminTransport {
 
   #connect(): TLSSocket {
     const { host, port, secret } = this.#target;
-    const ca = this.#login?.ca ?? null;
     return connect({
       host,
       port,
-      ...(ca === null ? keyedClient({ ...ADMIN_KEY, secret }) : { ca: [...ca] }),
+      ...(this.#login === null ? keyedClient({ ...ADMIN_KEY, secret }) : { ca: [...this.#login.ca] }),
     });
   }
 
@@ -172,7 +166,7 @@ export class AdminTransport {
    * Does not use `fetch`. If a connection is closed before it has taken the request, `fetch` reports nothing, and the
    * process exits silently.
    */
-  #send(spec: AdminRequest, body: string, connection: RequestOptions): Promise<IncomingMessage> {
+  #send(spec: AdminRequest, body: string, connection: Connection): Promise<IncomingMessage> {
     const { method, path, isLong = false, batch = null } = spec;
     const { secret, by = '', loginMs = 0 } = this.#target;
     const timeoutMs = spec.timeoutMs + loginMs;

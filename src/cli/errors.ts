@@ -123,8 +123,6 @@ export const cliErrors = {
     `the server was not started: no enterprise server provided a configuration, and none is saved from an earlier start. ${why}`,
   LS_CLI_CONFIGURATION_KEPT: (why: string) =>
     `No enterprise server provided a configuration, so this server uses the last one. ${why}`,
-  LS_CLI_CONFIGURATION_PLAIN: (url: string) =>
-    `The configuration was sent unencrypted, so others on the network could read it: ${url} accepts only plain HTTP. Upgrade that enterprise server, and make sure that nothing between it and this server terminates TLS`,
   LS_CLI_ASIDE: (path: string) =>
     `no file ${path} is set aside on a server that is responding; \`lockstep repository aside\` lists the files`,
   LS_CLI_FORWARD: (name: string, what = 'forward') =>

@@ -57,7 +57,6 @@ const addressOf = ({ admin, pair, peer }: Profile, side: keyof Servers) => ({
     ? { host: reachableHost(admin.host), port: admin.port }
     : { host: peer.host, port: peer.adminPort }),
   secret: pair.secret,
-  tls: admin.tls,
 });
 
 /** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */

@@ -4,14 +4,13 @@ import { serviceStopMsMax, type Profile } from '../profile/index.ts';
 
 /** `by`: the operator, for the log and the event log of that server. */
 export const peerAdminClient = <O extends EndpointSchemas = EndpointSchemas>(
-  { admin, pair, peer, services }: Profile,
+  { pair, peer, services }: Profile,
   by = '',
 ): AdminClient<O> =>
   new AdminClient({
     host: peer.host,
     port: peer.adminPort,
     secret: pair.secret,
-    tls: admin.tls,
     endMs: serviceStopMsMax(services),
     by,
   });

@@ -190,7 +190,6 @@ test('where TLS is required, plain HTTP gets health and nothing else', async () 
     host: '127.0.0.1',
     port,
     secret: SECRET,
-    tls: 'required',
     by: 'ann@srv-ä',
   });
   expect(await client.status()).toMatchObject({ state: 'PASSIVE' });
@@ -199,7 +198,7 @@ test('where TLS is required, plain HTTP gets health and nothing else', async () 
 
 test('a backup comes piece by piece over TLS, and is given to nobody who only looks', async () => {
   const port = await open('required');
-  const client = new AdminClient({ host: '127.0.0.1', port, secret: SECRET, tls: 'required' });
+  const client = new AdminClient({ host: '127.0.0.1', port, secret: SECRET });
   const pieces: Buffer[] = [];
   for await (const piece of await client.backup()) pieces.push(piece as Buffer);
   expect(Buffer.concat(pieces).toString()).toBe('one two three');
@@ -227,31 +226,31 @@ test('messages to be published again may be as long as clients\u2019 messages, a
   await expect(client.post('/reload', { why: 'x'.repeat(100_000) })).rejects.toThrow(/at most 16384 bytes/);
 });
 
-test('`lockstep` asks a server of the first release without TLS, unless that is required, and never about operators', async () => {
-  // Answers everything like Node, including data that is not HTTP.
-  const old = createServer((_, response) => response.end(JSON.stringify(passive)));
-  await new Promise<void>((resolve) => old.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void old.close());
-  const { port } = old.address() as AddressInfo; // It listens on a port.
-  const place = { host: '127.0.0.1', port, secret: SECRET };
-  expect(await new AdminClient(place).status()).toMatchObject({ state: 'PASSIVE' });
-  const careful = new AdminClient({ ...place, tls: 'required' });
-  await expect(careful.status()).rejects.toMatchObject({ code: 'LS_ADMIN_NO_TLS' });
-  await expect(new AdminClient(place).changeOperators({ type: 'remove', name: 'ann' })).rejects.toMatchObject(
-    {
-      code: 'LS_ADMIN_NO_TLS',
-    },
-  );
+test('a program that answers without TLS gets no request, and so no token', async () => {
+  const seen: string[] = [];
+  const other = createServer((request, response) => {
+    seen.push(request.url ?? '');
+    response.end(JSON.stringify(passive));
+  });
+  await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void other.close());
+  const { port } = other.address() as AddressInfo; // It listens on a port.
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
+  for (const request of [
+    () => client.status(),
+    () => client.events(),
+    () => client.get('/access'),
+    () => client.post('/reload', { why: 'new ones' }),
+    () => client.proxy({ method: 'GET', path: '/metrics', query: {}, isText: true }, null),
+    () => client.backup(),
+  ])
+    await expect(request()).rejects.toMatchObject({ code: 'LS_ADMIN_NO_TLS' });
+  expect(seen).toEqual([]);
 });
 
 test('what an earlier release can not do is said with what to do instead, and not as a path', async () => {
-  const old = createServer((_, response) => {
-    response.statusCode = 404;
-    response.end(JSON.stringify({ code: 'LS_ADMIN_PATH', why: 'there is nothing at /restart' }));
-  });
-  await new Promise<void>((resolve) => old.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void old.close());
-  const { port } = old.address() as AddressInfo; // It listens on a port.
+  const { port, close } = await openAdmin({ ...adminOptions({}), routes: {} });
+  onTestFinished(close);
   const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   await expect(
     client.post('/restart', { why: 'an upgrade' }, { ifOld: 'stop it and start it as before' }),

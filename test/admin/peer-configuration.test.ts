@@ -5,7 +5,6 @@ import { createServer as createPort, connect, type AddressInfo } from 'node:net'
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetchConfiguration, openAdmin } from '../../src/admin/index.ts';
-import { serveConfiguration } from '../../src/admin/peer-configuration.ts';
 import type { LogLine } from '../../src/base/index.ts';
 import type { Profile } from '../../src/profile/index.ts';
 import { configurationsOf } from '../../src/server/peer-configurations.ts';
@@ -43,7 +42,7 @@ test('nobody on the way can read a configuration', async () => {
   await new Promise<void>((settle) => way.listen(0, '127.0.0.1', settle));
   onTestFinished(() => void way.close());
   const given = await fetchConfiguration(`http://127.0.0.1:${portOf(way)}/`, source.secret, ASKED);
-  expect(given).toEqual({ files: FILES, isEncrypted: true });
+  expect(given).toEqual(FILES);
   const bytes = Buffer.concat(seen).toString('latin1');
   expect(bytes.length).toBeGreaterThan(200);
   for (const secret of ['hooks', 'site', source.secret]) expect(bytes).not.toContain(secret);
@@ -52,16 +51,18 @@ test('nobody on the way can read a configuration', async () => {
   );
 });
 
-test('an enterprise server of an earlier release, which has plain HTTP only, is heard all the same', async () => {
+test('a program that answers without TLS gets no request, because the proof in it could fetch the configuration', async () => {
+  const seen: string[] = [];
   const server = createServer((request, response) => {
-    void serveConfiguration(source, request.url ?? '', request.headers.authorization).then((found) =>
-      response.end(JSON.stringify(found)),
-    );
+    seen.push(request.url ?? '');
+    response.end();
   });
   await new Promise<void>((settle) => server.listen(0, '127.0.0.1', settle));
   onTestFinished(() => void server.close());
-  const given = await fetchConfiguration(`http://127.0.0.1:${portOf(server)}`, source.secret, ASKED);
-  expect(given).toEqual({ files: FILES, isEncrypted: false });
+  await expect(
+    fetchConfiguration(`http://127.0.0.1:${portOf(server)}`, source.secret, ASKED),
+  ).rejects.toThrow(/does not answer with TLS/);
+  expect(seen).toEqual([]);
 });
 
 test('a malformed path is told so, and fills no log', async () => {

@@ -156,7 +156,7 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   await pair.waitUntilProtected();
   await pair
     .client('secondary')
-    .changeOperators({ type: 'person', name: 'ben', role: 'run', password: 'correct horse' });
+    .post('/operators', { type: 'person', name: 'ben', role: 'run', password: 'correct horse' });
   const second = await emptyPage();
   await second.goto(address);
   await second.getByLabel('Operator').fill('ben');

@@ -61,7 +61,7 @@ async function resultFrom(client: ServerClient, login: BodyOf<'POST /directory-t
   try {
     // The login has a long timeout, for which a frozen server would hold up the other one's result.
     await client.get('/operators');
-    return await client.post('/directory-test', login, { needsTls: true });
+    return await client.post('/directory-test', login);
   } catch (error) {
     if (!(error instanceof AdminError)) throw error;
     return { kind: 'untried', code: error.code, why: error.message };

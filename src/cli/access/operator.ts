@@ -147,7 +147,7 @@ async function changeOperator(
     // An older release would only answer that the request is not valid.
     if ('grants' in change && (await client.get('/operators')).previews === undefined)
       throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
-    return client.changeOperators(change);
+    return client.post('/operators', change);
   });
   if (report.kind === 'done') {
     console.error(done);

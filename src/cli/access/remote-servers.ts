@@ -85,32 +85,33 @@ async function identify({ own, peer }: Servers) {
   return { found, silence: errors.map((error) => errorText(error)).join('. ') };
 }
 
-/** A monitor may use a token without TLS, and reads the files again for each request. */
+/** A monitor reads the files again for each request. */
 async function clientsFor(flags: RemoteFlags, isMonitor: boolean): Promise<(loginMs: number) => Servers> {
   const { servers = '', user, caFile = '', fingerprint: fingerprints = [] } = flags;
-  if (/\bhttp:\/\//i.test(servers) && (!isMonitor || user !== undefined))
-    throw new Error('a login is sent only over TLS, so leave out http://');
-  const [first, second, ...more] = (servers.match(/[^\s,;]+/g) ?? []).map((typed) => ({
-    ...parseHostAndPort(typed.replace(/^https?:\/\/|\/$/gi, ''), profileOptions.admin.port.default),
-    isPlain: /^http:/i.test(typed),
-  }));
+  if (/\bhttp:\/\//i.test(servers))
+    throw new Error(
+      'passwords and tokens are sent only over TLS, so leave out http://. For a pair without certificates, use --fingerprint',
+    );
+  const [first, second, ...more] = (servers.match(/[^\s,;]+/g) ?? []).map((typed) =>
+    parseHostAndPort(typed.replace(/^https:\/\/|\/$/gi, ''), profileOptions.admin.port.default),
+  );
   if (first === undefined || more.length > 0) throw new Error('--servers needs one or two addresses');
   const readSecret = await secretReader(flags);
-  const readLogin = async (isPlain: boolean) => ({
+  const readLogin = async () => ({
     fingerprints,
     user,
     token: await readSecret(),
-    ca: isPlain ? null : fingerprints.length > 0 ? [] : await authoritiesIn(caFile),
+    ca: fingerprints.length > 0 ? [] : await authoritiesIn(caFile),
   });
-  const login = isMonitor ? null : await readLogin(false);
+  const login = isMonitor ? null : await readLogin();
   return (loginMs) => {
-    const clientAt = ({ isPlain, ...address }: typeof first): ServerClient =>
+    const clientAt = (address: typeof first): ServerClient =>
       new AdminClient({
         ...address,
         secret: '',
         by: currentOperator(),
         loginMs,
-        login: async () => login ?? readLogin(isPlain),
+        login: async () => login ?? readLogin(),
       });
     return { own: clientAt(first), peer: second === undefined ? absentServer() : clientAt(second) };
   };

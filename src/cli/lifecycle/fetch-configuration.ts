@@ -24,7 +24,7 @@ export async function loadEnterpriseConfiguration(request: ProfileRequest): Prom
   const failures: string[] = [];
   for (const url of enterprise.urls) {
     try {
-      const { files, isEncrypted } = await fetchConfiguration(url, enterprise.secret, {
+      const files = await fetchConfiguration(url, enterprise.secret, {
         pair: enterprise.pair,
         server,
       });
@@ -32,10 +32,7 @@ export async function loadEnterpriseConfiguration(request: ProfileRequest): Prom
       if (issues.some(isFatalIssue))
         throw new Error(`its configuration has errors:\n${new InvalidProfileError(issues).message}`);
       await cacheConfiguration(enterprise, files);
-      const source: LogLine = { level: 'info', text: `Using the configuration from ${url}` };
-      if (isEncrypted) return [source];
-      const text = cliErrors.LS_CLI_CONFIGURATION_PLAIN(url);
-      return [source, { level: 'warn', code: 'LS_CLI_CONFIGURATION_PLAIN', text }];
+      return [{ level: 'info', text: `Using the configuration from ${url}` }];
     } catch (error) {
       failures.push(`${url}: ${errorText(error)}`);
     }

@@ -118,7 +118,7 @@ async function enterpriseIssues(source: ProfileSource, request: ProfileRequest):
   const results = await Promise.all(
     urls.map((url) =>
       fetchConfiguration(url, secret, { pair, server })
-        .then(({ files }) => validateProfile({ ...request, configuration: files }))
+        .then((files) => validateProfile({ ...request, configuration: files }))
         .then(({ issues }) => issues.find(isFatalIssue)?.text ?? null, errorText),
     ),
   );

@@ -14,8 +14,14 @@ import { adminOptions, SECRET, type Acts } from '../../support/admin-options.ts'
 
 const remove: OperatorChange = { type: 'remove', name: 'ann' };
 
-/** A server with the first release: no TLS, and no operators. */
+/** A server of another release, which has no such request. */
 async function earlier(): Promise<number> {
+  const admin = await openAdmin({ ...adminOptions({}), routes: {} });
+  onTestFinished(() => admin.close());
+  return admin.port;
+}
+
+async function webServer(): Promise<number> {
   const server = createServer((_, response) => {
     response.statusCode = 404;
     response.end(JSON.stringify({ code: 'LS_ADMIN_PATH', why: 'there is nothing there' }));
@@ -41,7 +47,7 @@ async function present(isServing: boolean): Promise<number> {
 const profileOf = (own: number, peer: number): Profile =>
   ({
     pair: { secret: SECRET },
-    admin: { host: '127.0.0.1', port: own, tls: 'offered' },
+    admin: { host: '127.0.0.1', port: own },
     peer: { host: '127.0.0.1', adminPort: peer },
     services: {},
   }) as unknown as Profile;
@@ -49,7 +55,7 @@ const profileOf = (own: number, peer: number): Profile =>
 test('the server that stands by may have an earlier release', async () => {
   const [old, serving] = [await earlier(), await present(true)];
   for (const profile of [profileOf(old, serving), profileOf(serving, old)]) {
-    expect(await sendToActive(clientsOf(profile), (client) => client.changeOperators(remove))).toEqual({
+    expect(await sendToActive(clientsOf(profile), (client) => client.post('/operators', remove))).toEqual({
       kind: 'done',
     });
     expect(await readFromActive(clientsOf(profile), (client) => client.get('/operators'))).toMatchObject({
@@ -62,8 +68,8 @@ test('where the one that serves has an earlier release, that is said, and the ot
   const [old, waiting] = [await earlier(), await present(false)];
   for (const profile of [profileOf(old, waiting), profileOf(waiting, old)]) {
     await expect(
-      sendToActive(clientsOf(profile), (client) => client.changeOperators(remove)),
-    ).rejects.toThrow(/Upgrade that server/);
+      sendToActive(clientsOf(profile), (client) => client.post('/operators', remove)),
+    ).rejects.toThrow(/upgrade that server/);
     expect(await readFromActive(clientsOf(profile), (client) => client.get('/operators'))).toMatchObject({
       isServing: false,
     });
@@ -73,13 +79,15 @@ test('where the one that serves has an earlier release, that is said, and the ot
 test('where the other one does not answer, the refusal names it; where neither does, that is said', async () => {
   const [gone, waiting] = [await freePort(), await present(false)];
   for (const profile of [profileOf(gone, waiting), profileOf(waiting, gone)])
-    expect(await sendToActive(clientsOf(profile), (client) => client.changeOperators(remove))).toMatchObject({
+    expect(
+      await sendToActive(clientsOf(profile), (client) => client.post('/operators', remove)),
+    ).toMatchObject({
       kind: 'refused',
       code: 'LS_ACCESS_ELSEWHERE',
       why: expect.stringMatching(`^no active server was reached. 127.0.0.1:${gone} is not responding`),
     });
   await expect(
-    sendToActive(clientsOf(profileOf(gone, gone)), (client) => client.changeOperators(remove)),
+    sendToActive(clientsOf(profileOf(gone, gone)), (client) => client.post('/operators', remove)),
   ).rejects.toMatchObject({ code: 'LS_ADMIN_SILENT' });
 });
 
@@ -90,7 +98,7 @@ test('a command whose server fails before it answers is interrupted, not refused
   const failing = (server.address() as AddressInfo).port; // It listens on a port.
   const [gone, waiting] = [await freePort(), await present(false)];
   const send = (own: number, peer: number) =>
-    sendToActive(clientsOf(profileOf(own, peer)), (client) => client.changeOperators(remove));
+    sendToActive(clientsOf(profileOf(own, peer)), (client) => client.post('/operators', remove));
   for (const report of [await send(failing, waiting), await send(waiting, failing)])
     expect(report).toMatchObject({
       kind: 'failed',
@@ -101,6 +109,6 @@ test('a command whose server fails before it answers is interrupted, not refused
 
 test('a login to a port without TLS names the setting to check', async () => {
   const login = () => Promise.resolve({ token: 'a token', ca: [] });
-  const client = new AdminClient({ host: '127.0.0.1', port: await earlier(), secret: '', login });
+  const client = new AdminClient({ host: '127.0.0.1', port: await webServer(), secret: '', login });
   await expect(client.get('/operators')).rejects.toThrow(/does not answer with TLS.*admin\.port/);
 });

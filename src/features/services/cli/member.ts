@@ -138,7 +138,7 @@ const requestOf = ({ profile, set }: Options, purpose: 'run' | 'look'): ProfileR
 async function clientOf(options: Options): Promise<ServerClient> {
   const profile = await loadProfile(requestOf(options, 'look'));
   const { host, port } = profile.admin;
-  return new AdminClient({ host: reachableHost(host), port, secret: keyOf(profile), tls: 'required' });
+  return new AdminClient({ host: reachableHost(host), port, secret: keyOf(profile) });
 }
 
 function keyOf(profile: Profile): string {

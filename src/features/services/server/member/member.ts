@@ -154,7 +154,7 @@ async function registryOf(
         secret: '',
         login: async () => ({ token: await readTokenFile(passwordFile), ca: await authoritiesIn(caFile) }),
       }
-    : ({ secret: credential, tls: 'required' } as const);
+    : { secret: credential };
   const servers = addressesIn(url).map(
     (address) => new AdminClient<Endpoints>({ ...address, ...known, by: name }),
   );
