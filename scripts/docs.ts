@@ -11,7 +11,6 @@
  * - the diagram of docs/internals/states.md, from the state machine
  * - the differences from ActiveMQ in docs/reference/activemq-differences.md and docs/clients/openwire.md, from the tests' table
  * - the routes of docs/reference/api.md, from the schemas of the admin API
- * - a link at each path in scripts/moved-pages.ts
  *
  * `--check` writes nothing, and fails if something is out of date.
  */
@@ -33,7 +32,6 @@ import { DIFFERENCES, type Difference } from '../test/support/jms-programs/diffe
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
-import { movedPages } from './moved-pages.ts';
 import { conformancePage } from './conformance-page.ts';
 
 /** Returns every generated file with its current content. */
@@ -64,8 +62,6 @@ export function generatedFiles(root: string): Map<string, string> {
   });
   fill('docs/clients/openwire.md', { client: () => differencesTable('client', 'with both brokers') });
   fill('docs/clients/stomp.md', { headers: stompHeadersTable });
-  if (contentOf(join(root, 'docs/README.md')) !== null)
-    for (const [path, text] of movedPages()) made.set(join(root, path), text);
   return made;
 }
 

@@ -1,6 +1,5 @@
 /** Checks that the hand-written manual stays short. */
 import { join, relative } from 'node:path';
-import { MOVED_PAGES } from '../moved-pages.ts';
 import { filesBelow, type Finding, type Project } from './project.ts';
 
 export const MANUAL_BUDGET = { pages: 44, words: 62_000 } as const;
@@ -15,7 +14,7 @@ const GENERATED_PART = /<!-- [^]*?<!-- (?:end|\/\w+) -->/g;
 export function manualSize({ root, read }: Project): Readonly<{ pages: number; words: number }> {
   const texts = filesBelow(join(root, 'docs'), '.md')
     .map((file) => relative(join(root, 'docs'), file))
-    .filter((page) => !LOOK_UP.test(page) && !FOR_CONTRIBUTORS.test(page) && !(page in MOVED_PAGES))
+    .filter((page) => !LOOK_UP.test(page) && !FOR_CONTRIBUTORS.test(page))
     .map((page) => (read(`docs/${page}`) ?? '').replace(GENERATED_PART, ''));
   const words = texts.flatMap((text) => text.split(/\s+/)).filter((word) => /[\p{L}\p{N}]/u.test(word));
   return { pages: texts.length, words: words.length };

@@ -10,8 +10,6 @@ export const placeText = ({ subject, anchor }: Place): string =>
 /** The pages whose rows can be looked up by name. */
 const TABLES = ['reference/errors', 'reference/options'];
 const CONTENTS = ['manual', 'contents', 'index', 'docs'];
-/** The text of a path that only earlier releases name: see scripts/moved-pages.ts. */
-const MOVED = /^This page has moved to \[.*\]\((.*)\)/;
 
 type File = Readonly<{ path: string; markdown: string }>;
 
@@ -27,7 +25,7 @@ export class Manual {
   }
 
   get subjects(): string[] {
-    return [...this.#files].filter(([, { markdown }]) => !MOVED.test(markdown)).map(([subject]) => subject);
+    return [...this.#files.keys()];
   }
 
   /** `subject`: of a place that this manual has returned. */
@@ -81,9 +79,6 @@ export class Manual {
   }
 
   #placeOf(subject: string, anchor: string): Place | null {
-    const file = this.#files.get(subject);
-    if (file === undefined) return null;
-    const [, href] = MOVED.exec(file.markdown) ?? [];
-    return href === undefined ? { subject, anchor } : this.target(file.path, href);
+    return this.#files.has(subject) ? { subject, anchor } : null;
   }
 }

@@ -17,7 +17,7 @@ const help = (query: string, from = manual): string => manualLines(from, query).
 
 test.each([
   ['Emergency', /^Emergency: no server is active\n=+\n[^]*\nRestore a backup\n/],
-  ['docs/WITNESS.md', /^Set up a pair/],
+  ['docs/setup/witness.md', /^Set up a pair/],
   ['manual', /^The Lockstep manual[^]*lockstep help setup\/witness/],
   ['[ls_lock_lost]', /^LS_LOCK_LOST\n +meaning: The server has lost the lock[^]*what to do: /],
   ['mqtt.qosMax=1', /^mqtt\.qosMax\n[^]*default: 2/],

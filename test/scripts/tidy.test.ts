@@ -233,7 +233,6 @@ test('a manual above its budget is found, without generated parts and pages for 
     ...Object.fromEntries(Array.from({ length: pages - 1 }, (_, n) => [`docs/${n}.md`, ''])),
     'docs/long.md': `${'| word '.repeat(wordsMax)}\n<!-- a -->\n\ngenerated\n\n<!-- end -->\n`,
     'docs/internals/testing.md': 'word',
-    'docs/SETUP.md': 'word',
   };
   expect(words(manualBudget(await project(full)))).toEqual([]);
   expect(words(manualBudget(await project({ ...full, 'docs/internals/guarantees.md': 'word' })))).toEqual([
