@@ -119,7 +119,9 @@ export class Dial {
       return;
     }
     const generation = generationIn(nonceIn(challenge));
-    const encryption = negotiateEncryption(this.#tls, tlsIn(nonceIn(challenge)), isLocal);
+    const peerTls = tlsIn(nonceIn(challenge));
+    if (peerTls === null) return this.#refuse('version');
+    const encryption = negotiateEncryption(this.#tls, peerTls, isLocal);
     if (encryption === 'none') this.#refuse('tls');
     else if (this.#isOld(generation)) this.#fail({ kind: 'oldMachine' });
     else if (encryption === 'tls' && this.#encryption === 'plain') this.#redialWithTls();

@@ -2,7 +2,7 @@
  * Decides on the encryption between the two servers. Every connection starts without TLS. The
  * listener's first message contains its TLS mode, and the dialer then continues or reconnects with TLS. Both
  * servers put their modes into their nonces, which are in both proofs, so an attacker who changes a mode in
- * transit only ends the connection. A server of the first release states no mode.
+ * transit only ends the connection.
  */
 import type { BackchannelOptions } from './options.ts';
 
@@ -13,9 +13,10 @@ export type Encryption = 'tls' | 'plain';
 
 export const nonceWith = (id: string, tls: TlsMode): string => `${id} tls:${tls}`;
 
-export function tlsIn(nonce: string): TlsMode {
+/** Returns null if the nonce has no mode. Its server is too old for a pair with this one. */
+export function tlsIn(nonce: string): TlsMode | null {
   const [, mode] = nonce.split(' tls:');
-  return mode === 'offered' || mode === 'required' ? mode : 'off';
+  return mode === 'offered' || mode === 'required' || mode === 'off' ? mode : null;
 }
 
 /**

@@ -13,9 +13,9 @@ export const channelErrors = {
   LS_CHANNEL_SELF: (peer: string) =>
     `this server has connected to itself at ${peer}. Set peer.host and peer.port to the other server's backchannel`,
   LS_CHANNEL_VERSION: (peer: string) =>
-    `${peer} uses an incompatible version of the backchannel. Run the same release of Lockstep on both servers`,
+    `${peer} runs a release that can't form a pair with this one. Upgrade both servers to 0.8.0 first, or stop both and start both with this release (docs/operate/upgrade.md)`,
   LS_CHANNEL_TLS: (peer: string) =>
-    `this server and ${peer} can't connect, because one of them requires encryption (backchannel.tls: required) and the other doesn't use it. Upgrade the server with the older release, or set backchannel.tls: offered on both`,
+    `this server and ${peer} can't connect, because one of them requires encryption (backchannel.tls: required) and the other has turned it off. Set backchannel.tls: required on both`,
   LS_CHANNEL_REPLACED: (peer: string, server: string) =>
     `${peer} refuses this machine, because another one has replaced it as the ${server}. Stop this server and keep it off (docs/operate/replace.md)`,
   LS_CHANNEL_OLD_MACHINE: (peer: string, generation: number) =>

@@ -15,6 +15,7 @@
 import { createHmac } from 'node:crypto';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
+import { tlsIn } from './encryption.ts';
 import { generationIn } from './generation.ts';
 import { isSameSecret } from '../tls-port/index.ts';
 import { is, isObject, isString, isUnsignedInteger, shape } from './validate.ts';
@@ -32,7 +33,7 @@ export const REFUSALS = {
   self: 4004,
   sameServer: 4005,
   secret: 4006,
-  /** One server requires TLS, and the other does not support it or has it turned off. */
+  /** One server requires TLS, and the other has it turned off. */
   tls: 4007,
   /** The machine that gets this code has been replaced. */
   replaced: 4008,
@@ -134,6 +135,7 @@ export function verifyResponse(response: string, self: PairCredentials, nonce: s
   const fields = { ...read, listenerNonce: nonce, dialerNonce: read.nonce };
   if (!isSameSecret(read.proof, proofOf('dialer', fields, self.secret)))
     return { kind: 'refused', refusal: 'secret' };
+  if (tlsIn(read.nonce) === null) return { kind: 'refused', refusal: 'version' };
   const welcome: Welcome = { proof: proofOf('listener', fields, self.secret) };
   return { kind: 'proven', welcome: JSON.stringify(welcome), generation: generationIn(read.nonce) };
 }

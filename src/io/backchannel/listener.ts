@@ -195,8 +195,7 @@ export class BackchannelListener {
           this.#events.onStranger(remote, 'sent data that no Lockstep server sends');
         else this.#events.refused(refusal, remote);
       } else if (!this.#isEncryptedEnough(tcp)) {
-        // Only a server of the first release answers this challenge without TLS, and it understands this refusal.
-        socket.close(REFUSALS.version);
+        socket.close(REFUSALS.tls);
         this.#events.refused('tls', remote);
       } else if (result.generation < this.#deps.generations.peer) {
         socket.close(REFUSALS.replaced);

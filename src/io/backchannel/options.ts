@@ -18,7 +18,7 @@ export const backchannelOptions = {
   tls: choice(
     'offered',
     ['offered', 'required', 'off'] as const,
-    'Encryption between the two servers. They authenticate each other with pair.secret and need no certificates. offered: the connection is encrypted if both servers support it. On one machine it stays unencrypted, because no one else can listen there. required: an unencrypted connection is refused.',
+    'Encryption between the two servers. They authenticate each other with pair.secret and need no certificates. offered: the connection is encrypted unless the other server has off. On one machine it stays unencrypted, because no one else can listen there. required: an unencrypted connection is refused.',
   ),
 } as const;
 

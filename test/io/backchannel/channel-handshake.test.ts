@@ -9,6 +9,7 @@ import {
   REFUSALS,
   type PairCredentials,
 } from '../../../src/io/backchannel/handshake.ts';
+import { nonceWith } from '../../../src/io/backchannel/encryption.ts';
 
 const primary: PairCredentials = {
   server: 'primary',
@@ -19,7 +20,7 @@ const primary: PairCredentials = {
 const secondary: PairCredentials = { ...primary, server: 'secondary', incarnation: incarnation('b') };
 
 const answered = (self: PairCredentials, listenerNonce: string, dialerNonce: string) => {
-  const answering = respondToChallenge(challengeText(listenerNonce), self, dialerNonce);
+  const answering = respondToChallenge(challengeText(listenerNonce), self, nonceWith(dialerNonce, 'offered'));
   if (answering.kind === 'refused') throw new Error(`refused: ${answering.refusal}`);
   return answering;
 };

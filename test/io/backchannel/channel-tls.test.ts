@@ -3,13 +3,14 @@
  * disable the encryption.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { WebSocket } from 'ws';
+import { WebSocket, WebSocketServer } from 'ws';
 import type { ServerName } from '../../../src/base/index.ts';
 import { incarnation } from '../../../src/core/pair/index.ts';
 import type { WsChannelDeps } from '../../../src/io/backchannel/index.ts';
 import {
   respondToChallenge,
   challengeText,
+  REFUSALS,
   verifyResponse,
   type PairCredentials,
 } from '../../../src/io/backchannel/handshake.ts';
@@ -68,7 +69,7 @@ test('a server that does not encrypt and one that requires it refuse each other,
     const { pair, primary, secondary } = await sidesOf(modes);
     await pair.until(() => primary.lines.length > 0);
     expect(codes(primary)).toEqual(['LS_CHANNEL_TLS']);
-    expect(primary.lines[0]?.text).toContain('set backchannel.tls: offered on both');
+    expect(primary.lines[0]?.text).toContain('Set backchannel.tls: required on both');
     expect([...primary.seen.told, ...secondary.seen.told]).toEqual([]);
   }
 });
@@ -85,11 +86,8 @@ test('with TLS, another secret and another pair are told apart, by both', async 
   }
 });
 
-/**
- * Connects like a server with the first release, which has no TLS. Resolves to the number of the refusal; 0
- * if it is accepted.
- */
-async function firstReleaseDials(port: number): Promise<number> {
+/** Connects without TLS. Resolves to the number of the refusal; 0 if it is accepted. */
+async function dialWith(nonce: string, port: number): Promise<number> {
   const socket = new WebSocket(`ws://127.0.0.1:${port}/`);
   onTestFinished(() => socket.terminate());
   return new Promise((resolve) => {
@@ -101,26 +99,42 @@ async function firstReleaseDials(port: number): Promise<number> {
         pairName: 'plant 7',
         secret,
       } as const;
-      const answering = respondToChallenge(challenge.toString(), self, 'its nonce');
+      const answering = respondToChallenge(challenge.toString(), self, nonce);
       socket.once('message', () => resolve(0));
       if (answering.kind === 'answer') socket.send(answering.text);
     });
   });
 }
 
-test('a server of the first release is let in where TLS is offered, and refused where it is required', async () => {
-  for (const [tls, refused, said] of [
-    ['offered', 0, []],
-    // "speaks another version of the backchannel; run the same release of Lockstep on both servers"
-    ['required', 4002, ['LS_CHANNEL_TLS']],
-  ] as const) {
-    const pair = await WsPair.fresh();
-    onTestFinished(pair.close);
-    const primary = await pair.start('primary', { options: { dialInterval: 60_000, tls } });
-    expect(await firstReleaseDials(pair.ports.primary)).toBe(refused);
-    await pair.until(() => primary.seen.isUp || primary.lines.length > 0);
-    expect(codes(primary)).toEqual(said);
-  }
+test.each([
+  ['offered', nonceWith('id', 'off'), 0, []],
+  ['required', nonceWith('id', 'off'), REFUSALS.tls, ['LS_CHANNEL_TLS']],
+  ['offered', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
+  ['off', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
+  ['required', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
+] as const)('with tls: %s, a plain connection with the nonce "%s" gets %i', async (tls, nonce, refusal, said) => {
+  const pair = await WsPair.fresh();
+  onTestFinished(pair.close);
+  const primary = await pair.start('primary', { options: { dialInterval: 60_000, tls } });
+  for (let attempt = 0; attempt < 3; attempt++) expect(await dialWith(nonce, pair.ports.primary)).toBe(refusal);
+  expect(codes(primary)).toEqual(said);
+});
+
+test('a listener that states no TLS mode is refused, with one line that names the ways on', async () => {
+  const pair = await WsPair.fresh();
+  onTestFinished(pair.close);
+  const refusals: number[] = [];
+  const old = new WebSocketServer({ host: '127.0.0.1', port: pair.ports.secondary });
+  onTestFinished(() => old.close());
+  old.on('connection', (socket) => {
+    socket.on('close', (code) => (refusals.push(code), pair.changed()));
+    socket.send(challengeText('no mode'));
+  });
+  const primary = await pair.start('primary');
+  await pair.until(() => refusals.length >= 3);
+  expect(new Set(refusals)).toEqual(new Set([REFUSALS.version]));
+  expect(codes(primary)).toEqual(['LS_CHANNEL_VERSION']);
+  expect(primary.lines[0]?.text).toMatch(/to 0\.8\.0 first, or stop both and start both with this release/);
 });
 
 test('who takes the offer of TLS out of what the servers say connects nobody', () => {

@@ -11,6 +11,7 @@ import { WebSocket } from 'ws';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { incarnation } from '../../../src/core/pair/index.ts';
 import { ChannelError, type WsChannelDeps } from '../../../src/io/backchannel/index.ts';
+import { nonceWith } from '../../../src/io/backchannel/encryption.ts';
 import { respondToChallenge } from '../../../src/io/backchannel/handshake.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { beat, entriesFrame } from '../../support/samples/frames.ts';
@@ -264,7 +265,7 @@ async function rogue(port: number, server: ServerName): Promise<WebSocket & { en
   const self = { server, incarnation: incarnation(random.id()), pairName: 'plant 7', secret };
   await new Promise<void>((resolve) => {
     socket.once('message', (challenge: Buffer) => {
-      const answering = respondToChallenge(challenge.toString(), self, random.id());
+      const answering = respondToChallenge(challenge.toString(), self, nonceWith(random.id(), 'offered'));
       socket.once('message', () => resolve());
       if (answering.kind === 'answer') socket.send(answering.text);
     });
