@@ -91,7 +91,6 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     'force-active': async () => (await import('./rescue/force-active.ts')).addForceActiveCommand,
     store: async () => (await import('./rescue/store.ts')).addStoreCommand,
     salvage: async () => (await import('./rescue/salvage.ts')).addSalvageCommand,
-    tails: async () => (await import('./rescue/tails.ts')).addTailsCommand,
   },
   'For developers:': {
     simulate: async () => (await import('./verify/simulate.ts')).addSimulateCommand,

@@ -36,7 +36,7 @@ function commandIn(program: Command, args: readonly string[]): { command: Comman
   let command = program;
   let at = 0;
   for (; at < args.length; at += 1) {
-    const below = command.commands.find((one) => [one.name(), ...one.aliases()].includes(args[at] ?? ''));
+    const below = command.commands.find((one) => one.name() === args[at]);
     if (below === undefined) break;
     command = below;
   }

@@ -1,6 +1,6 @@
 /** Defines the options that name the target of nearly every command: the server and the profile. */
 import { join, resolve, basename } from 'node:path';
-import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
+import { Argument, Command, InvalidArgumentError } from 'commander';
 import type { ApiResponseBody, ApiRequestBody } from '../admin/index.ts';
 import type { ServerName } from '../base/index.ts';
 import {
@@ -27,13 +27,8 @@ export type TargetOptions = Readonly<{ profile: string; kind: string; set: reado
  * Adds a command for one server: `<command> [primary|secondary] [--profile …] [--kind …] [--set …]`.
  * default-server.ts adds a server that was left out.
  */
-export const serverCommand = (
-  program: Command,
-  name: string,
-  description: string,
-  options?: CommandOptions,
-): Command =>
-  withProfile(program.command(name, options).description(description))
+export const serverCommand = (program: Command, name: string, description: string): Command =>
+  withProfile(program.command(name).description(description))
     .addArgument(
       new Argument('[server]', 'primary or secondary; default: the server on this machine').argParser(
         parseServerName,
@@ -47,13 +42,8 @@ export const serverCommand = (
     });
 
 /** Adds a command for this machine's server, or for the one given with `--on`. */
-export const ownServerCommand = (
-  program: Command,
-  name: string,
-  description: string,
-  options?: CommandOptions,
-): Command =>
-  withProfile(program.command(name, options).description(description))
+export const ownServerCommand = (program: Command, name: string, description: string): Command =>
+  withProfile(program.command(name).description(description))
     .option(
       '--on <server>',
       'primary or secondary; default: the server on this machine',

@@ -23,16 +23,14 @@ function helpOf(command: Command): string {
   return text;
 }
 
-const SYNONYMS = ['queue end', 'queue discard', 'tails'];
 const program = await createProgram();
 const all = leavesOf(program);
-const shown = all.filter(({ name }) => !SYNONYMS.includes(name));
 const lacking = (leaves: readonly Leaf[], ...wanted: string[]): string[] =>
   leaves.filter(({ flags }) => !wanted.every((flag) => flags.includes(flag))).map(({ name }) => name);
 
 /** These need the files or processes of a machine, or are MQTT clients. */
 const LOCAL =
-  /^(help|pub|sub|token|pairs?|init|options|certificates|server?|clear|restore|rebuild|drill|replace|tails|simulate|explore|forward sql|profiles (check|diff|show)|(registry|witness|import|container|salvage) .*)$/;
+  /^(help|pub|sub|token|pairs?|init|options|certificates|server?|clear|restore|rebuild|drill|replace|simulate|explore|forward sql|profiles (check|diff|show)|(registry|witness|import|container|salvage) .*)$/;
 
 test('each command that only uses the API has the login flags', () => {
   const remote = all.filter(({ name }) => !LOCAL.test(name));
@@ -43,7 +41,7 @@ test('each command that only uses the API has the login flags', () => {
 });
 
 test('each command that lists or shows has --json', () => {
-  const listing = shown.filter(
+  const listing = all.filter(
     ({ name, command }) =>
       /^(list|show) /.test(command.description()) || /\b(list|show|browse|find|options)$/.test(name),
   );
@@ -52,7 +50,7 @@ test('each command that lists or shows has --json', () => {
 });
 
 test('each command that chooses queued messages has the same flags', () => {
-  const choosing = shown.filter(
+  const choosing = all.filter(
     ({ name, command }) =>
       / (browse|skip)$/.test(name) || command.registeredArguments.some((one) => one.name() === 'numbers'),
   );
@@ -78,7 +76,7 @@ test('each command that chooses queued messages has the same flags', () => {
   ).toEqual([]);
 });
 
-test.each(shown)(
+test.each(all)(
   'the help of $name has its own flags first, and a valid example',
   async ({ name, command }) => {
     const help = helpOf(command);
@@ -103,9 +101,7 @@ test.each(shown)(
 );
 
 test('synonyms exist, but neither the help nor the guides name them', () => {
-  expect(all.map(({ name }) => name)).toEqual(
-    expect.arrayContaining([...SYNONYMS, ...Object.keys(EXAMPLES)]),
-  );
+  expect(all.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
   const queue = program.commands.filter((one) => one.name() === 'queue');
   expect(queue.map(helpOf).join()).not.toMatch(/^ {2}(end|discard) |\|(add|peek)/m);
   const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter((file) =>

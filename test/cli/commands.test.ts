@@ -91,20 +91,6 @@ test('`lockstep start` leads to `serve`, not to `restart`', async () => {
   expect(text).not.toContain('restart');
 });
 
-test('the help leaves out `tails`, which still works', async () => {
-  const program = await createProgram();
-  expect(program.helpInformation()).toMatch(/^ +salvage /m);
-  expect(program.helpInformation()).not.toMatch(/^ +tails /m);
-  const store = await scratchDirectory('tails');
-  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
-  try {
-    await program.parseAsync(['tails', 'primary', '--store', store], { from: 'user' });
-    expect(log.mock.calls).toEqual([[`nothing is set aside in ${store}`]]);
-  } finally {
-    log.mockRestore();
-  }
-});
-
 test('the tables of the registry are those of the database that the profile names', async () => {
   const directory = await scratchDirectory('registry');
   await mkdir(join(directory, 'primary'));

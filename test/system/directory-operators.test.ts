@@ -154,7 +154,7 @@ test(
     expect(await run('access add', file)).toContain('1 group member and 1 rule');
     await run('rule add', 'allow', '--group', 'VENTES, RÉGION', 'both', 'b');
     await run('group remove', 'Orders', 'shop');
-    expect(await run('rule list', '--user', 'shop')).toBe("allow --group 'VENTES, RÉGION' both b");
+    expect(await run('rule list', '--for', 'shop')).toBe("allow --group 'VENTES, RÉGION' both b");
     expect(await run('group list')).toMatch(
       /^ORDERS .*no local users\n.*\n'VENTES, RÉGION' +\(1 rule\) +shop$/,
     );

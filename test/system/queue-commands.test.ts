@@ -41,7 +41,7 @@ for (const isLong of [false, true])
 
       const first = start(`bin/lockstep pair --profile ${folder.profile}`);
       const pid = /kill -9 (\d+)/.exec(await first.line(/kill -9/))?.[1] ?? '';
-      expect(await lockstep('queue add orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
+      expect(await lockstep('queue create orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
       // The shipped pair does not ask, because it has an AMQP listener.
       for (const words of ['create', 'delete'])
         expect(await lockstep(`queue ${words} first --yes`)).toMatch(/^0 /);
@@ -79,7 +79,7 @@ for (const isLong of [false, true])
       await client.subscribeAsync('$queue/orders', { qos: 1 });
       await expect.poll(() => lockstep('queue show orders'), { timeout: 10_000 }).toContain('2 dead letters');
       await client.unsubscribeAsync('$queue/orders');
-      expect(await lockstep('queue peek orders --dead-letters --from 1 --format text')).toMatch(
+      expect(await lockstep('queue browse orders --dead-letters --from 1 --format text')).toMatch(
         /^0 number +1\ndead letter .*\npayload +\\u001b\[2Jbad\n\n1 of 2 dead letters$/s,
       );
       expect(await lockstep(`queue browse orders --dead-letters --payload 0 > ${file}`)).toBe('0 ');
@@ -87,7 +87,7 @@ for (const isLong of [false, true])
       expect(await lockstep('queue return orders 1 7')).toMatch(
         /^5 1 dead letter returned to orders\nnot found: 7/,
       );
-      expect(await lockstep('queue discard orders 0 --yes')).toMatch(
+      expect(await lockstep('queue remove orders 0 --dead-letters --yes')).toMatch(
         /^0 .*\ndeleted 1 dead letter of orders$/,
       );
       expect(await lockstep('clients browse worker')).toBe('0 0 messages');

@@ -99,7 +99,7 @@ describe.each(STORES)('the stores of %s', (release) => {
       if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
       if (journalOf(release) >= 5) {
         expect(rules.output.replaceAll("'", '')).toContain(FAMILY_RULE);
-        const ofMember = await pair.run('rule list', active, ['--user', USER_GROUP.member]);
+        const ofMember = await pair.run('rule list', active, ['--for', USER_GROUP.member]);
         expect(ofMember.output).toContain(USER_GROUP.filter);
         const [api, { name, address, settings, gets }] = [pair.client(active), PAUSED];
         const { queues, details } = await api.get('/declared-queues', { name });

@@ -136,9 +136,8 @@ test(
     expect(told).toMatch(/cut from the journal\. No acknowledgement is recorded/);
     expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
     await traffic.expectNothingLost();
-    const { code, output } = await pair.run('tails', active);
+    const { code, output } = await pair.run('salvage list', active, ['--json']);
     expect(code).toBe(0);
-    expect(output).toMatch(/ tail .*\.seg {2}\(epoch \d+, entries \d+ to \d+\)/);
     expect(output).toContain(/kept in (\S+\.seg)/.exec(told)?.[1]);
     expect(await pair.status(active)).not.toHaveProperty('salvage');
   },

@@ -44,14 +44,8 @@ async function listRules(
   server: ServerName,
   options: TargetOptions & Readonly<{ for?: string; json: boolean }>,
 ): Promise<void> {
-  // Without `--servers`, `--user` is an earlier name of `--for`.
-  const isLocal = options.servers === undefined;
-  const user = options.for ?? (isLocal ? options.user : undefined);
-  const {
-    users,
-    rules,
-    warnings = [],
-  } = await listAccess(server, isLocal ? { ...options, user: undefined } : options);
+  const user = options.for;
+  const { users, rules, warnings = [] } = await listAccess(server, options);
   const found = users.find(({ name }) => name === user);
   if (user !== undefined && found === undefined)
     console.error(

@@ -107,6 +107,4 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'salvage dismiss': '1',
   simulate: '--seeds 20',
   explore: '--list',
-  'queue discard': 'orders 7',
-  'queue end': 'orders.test',
 };

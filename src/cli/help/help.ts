@@ -30,7 +30,7 @@ export async function showHelp(program: Command, typed: readonly string[]): Prom
 function commandNamed(parent: Command, [word, ...rest]: readonly string[]): Command | undefined {
   if (word === undefined || /^(primary|secondary)$/.test(word))
     return parent.parent === null ? undefined : parent;
-  const below = parent.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+  const below = parent.commands.find((one) => one.name() === word);
   return below === undefined ? undefined : commandNamed(below, rest);
 }
 

@@ -1,5 +1,5 @@
-/** Lays out the help of every command: its own flags first, and no synonyms. */
-import { Help, Option, type Command, type HelpConfiguration } from 'commander';
+/** Lays out the help of every command, with its own flags first. */
+import { Help, Option, type HelpConfiguration } from 'commander';
 import { parseDuration } from '../terminal/duration.ts';
 
 const TARGET_FLAGS = ['--pair', '--profile', '--kind', '--set', '--on'];
@@ -11,8 +11,7 @@ export const HELP_STYLE: HelpConfiguration = {
   optionDescription,
   // The first page lists only the names, so that each description has more of its line.
   subcommandTerm: (command) =>
-    command.parent?.parent === null ? command.name() : withoutAlias(usual.subcommandTerm(command), command),
-  commandUsage: (command) => withoutAlias(usual.commandUsage(command), command),
+    command.parent?.parent === null ? command.name() : usual.subcommandTerm(command),
   groupItems: (all, visible, headingOf) => {
     const groups = usual.groupItems(all, visible, (item) =>
       item instanceof Option && TARGET_FLAGS.includes(item.long ?? '') ? TARGET_HEADING : headingOf(item),
@@ -20,8 +19,6 @@ export const HELP_STYLE: HelpConfiguration = {
     return new Map([...groups].sort(([a], [b]) => Number(b === OWN_HEADING) - Number(a === OWN_HEADING)));
   },
 };
-
-const withoutAlias = (text: string, command: Command): string => text.replace(`|${command.alias()}`, '');
 
 /** Omits defaults that say nothing, and shows durations as users type them. */
 function optionDescription(option: Option): string {

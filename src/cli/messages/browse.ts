@@ -36,7 +36,6 @@ const PAGE_MAX = 500;
 
 export const withBrowseFlags = (command: Command): Command =>
   withConditions(command)
-    .alias('peek')
     .option(
       '--from <number>',
       'start at the message with this number; default: the oldest',

@@ -1,4 +1,4 @@
-/** Adds the commands that change queues: `create`, `set`, `pause`, `resume`, `purge`, `delete` and `end`. */
+/** Adds the commands that change queues: `create`, `set`, `pause`, `resume`, `purge` and `delete`. */
 import type { Command } from 'commander';
 import { sourceQueueOf, shellQuote } from '../../base/index.ts';
 import {
@@ -33,7 +33,7 @@ type SettingsFlags = QueueFlags &
 const FROM_ADVICE = "For several, repeat the flag: --from 'plant/#' --from 'hall/#'";
 
 export function addDefineCommands(group: Command): void {
-  const create = ownServerCommand(group, 'create <name>', 'create a queue, without a restart').alias('add');
+  const create = ownServerCommand(group, 'create <name>', 'create a queue, without a restart');
   withSettings(create, true).action((name: string, flags: SettingsFlags) => define('create', name, flags));
   withSettings(ownServerCommand(group, 'set <name>', 'change a queue that is not in the profile'), false)
     .option('--no-from', 'collect no topics any more')
@@ -132,12 +132,7 @@ export function addDeleteCommands(group: Command): void {
     .action(purge);
   ownServerCommand(group, 'delete <name>', 'delete a queue that is not in the profile, with its messages')
     .option(...YES)
-    .action((name: string, flags: QueueFlags) => remove('delete', name, flags));
-  ownServerCommand(group, 'end <name>', 'same as delete, but ask only if the queue has messages', {
-    hidden: true,
-  })
-    .option(...YES)
-    .action((name: string, flags: QueueFlags) => remove('end', name, flags));
+    .action(remove);
 }
 
 async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: boolean }>): Promise<void> {
@@ -162,21 +157,19 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
     console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
 }
 
-async function remove(type: 'delete' | 'end', name: string, flags: QueueFlags): Promise<void> {
+async function remove(name: string, flags: QueueFlags): Promise<void> {
   const page = await fetchQueues(flags);
   const row = rowIn(page, name);
   if (row === null) return;
   // The server refuses to remove a queue of the profile.
   const isRemovable = row.state === 'leftOver' || (row.origin ?? 'profile') !== 'profile';
-  if (isRemovable && (type === 'delete' || row.messages + row.deadLetters > 0))
+  if (isRemovable)
     await confirm(
       flags,
       `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
       'deleting it',
     );
-  // Older releases know only `end`.
-  const report = await sendCommand(flags, { type: row.origin === undefined ? 'end' : type, name });
-  const done = type === 'end' ? 'removed' : 'deleted';
+  const report = await sendCommand(flags, { type: 'delete', name });
   if (report !== null)
-    console.log(`${done} ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
+    console.log(`deleted ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}`);
 }

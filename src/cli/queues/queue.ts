@@ -16,7 +16,7 @@ import { browse, withBrowseFlags, type BrowseFlags } from '../messages/browse.ts
 import { hasConditions } from '../messages/condition-flags.ts';
 import { atLeast, reportStop } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
-import { collectMessageNumbers, reportMissingNumbers } from '../terminal/message-numbers.ts';
+import { reportMissingNumbers } from '../terminal/message-numbers.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { withChoice, type ChoiceFlags } from './message-choice.ts';
@@ -25,7 +25,6 @@ import { addFileCommands } from './queue-files.ts';
 import { addFindCommand } from './queue-find.ts';
 import { addMessageCommands, changeMessages, reportHolders } from './queue-messages.ts';
 import {
-  confirm,
   confirmRepeats,
   fetchQueues,
   rowIn,
@@ -88,12 +87,6 @@ export function addQueueCommand(program: Command): void {
   )
     .option(...YES)
     .action(returnDeadLetters);
-  ownServerCommand(group, 'discard <name>', 'same as remove with --dead-letters', { hidden: true })
-    .argument('<numbers...>', 'as browse --dead-letters shows them', collectMessageNumbers)
-    .option(...YES)
-    .action((name: string, numbers: number[], flags: QueueFlags) =>
-      discardDeadLetters(sourceQueueOf(name), numbers, flags),
-    );
   addFindCommand(group);
   addMessageCommands(group);
   addFileCommands(group);
@@ -127,23 +120,6 @@ async function returnDeadLetters(typed: string, numbers: number[], flags: Choice
     `${isNamed ? 'One of them' : 'The queue'} is full, so the other dead letters stay. Run this command again later.`,
   );
   process.exitCode = exitCode('refused');
-}
-
-async function discardDeadLetters(name: string, numbers: number[], flags: QueueFlags): Promise<void> {
-  if (rowIn(await fetchQueues(flags), name) === null) return;
-  const count = countWithNoun(new Set(numbers).size, 'dead letter');
-  await confirm(flags, `This deletes ${count} of the queue ${quoteClientId(name)}.`, 'the deletion');
-  const report = await sendCommand(flags, { type: 'discard', name, numbers });
-  if (report === null) return;
-  console.log(
-    `deleted ${atLeast(report)}${countWithNoun(report.messages, 'dead letter')} of ${quoteClientId(name)}`,
-  );
-  if (report.stopped !== undefined) return reportStop(report);
-  reportMissingNumbers(report.missing, browseCommand(name));
-  if (report.messages === 0)
-    console.error(
-      'This command deletes only dead letters. For queued messages, use `lockstep queue remove`.',
-    );
 }
 
 const browseCommand = (name: string): string => `lockstep queue browse ${quoteClientId(name)} --dead-letters`;

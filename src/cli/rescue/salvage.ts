@@ -19,7 +19,7 @@ import { bytesText, dateText, pluralText, type ServerName } from '../../base/ind
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged, xaCommitLines } from './salvage-send.ts';
-import { listSalvageItems, type SalvageItem } from './tails.ts';
+import { listSalvageItems, type SalvageItem } from './salvage-items.ts';
 import { serverCommand, profileOf, clientsOf, type BodyOf, type TargetOptions } from '../target-options.ts';
 import { refuseCopy } from '../copied-profile.ts';
 

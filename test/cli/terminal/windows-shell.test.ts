@@ -11,12 +11,12 @@ test.each([
   ["For the queue, write '$queue/%u/#'.", 'For the queue, write $"queue/%u/#".'],
   ["lockstep queue resume 'Ann'\\''s'. It's paused", 'lockstep queue resume "Ann\'s". It\'s paused'],
   [
-    'lockstep queue end @a --servers a:1,b:1, then 1,000',
-    'lockstep queue end "@a" --servers "a:1,b:1", then 1,000',
+    'lockstep queue show @a --servers a:1,b:1, then 1,000',
+    'lockstep queue show "@a" --servers "a:1,b:1", then 1,000',
   ],
-  ["lockstep queue end 'a&&b'", 'lockstep queue end --% "a&&b"'],
+  ["lockstep queue show 'a&&b'", 'lockstep queue show --% "a&&b"'],
   ["lockstep pub 'a$b' '{\"a\":1}'", 'lockstep pub a$"b" --% "{""a"":1}"'],
-  ['lockstep queue end %PATH%', 'lockstep queue end --% "%"P"ATH%"'],
+  ['lockstep queue show %PATH%', 'lockstep queue show --% "%"P"ATH%"'],
   ['kill -9 12', 'taskkill /f /pid 12'],
   ['run scripts/server.sh primary web', 'run scripts\\server.bat primary web'],
 ])('%s', (written, printed) => {
@@ -25,7 +25,7 @@ test.each([
 });
 
 test.each([
-  JSON.stringify({ todo: "lockstep queue end 'a b', scripts/server.sh" }),
+  JSON.stringify({ todo: "lockstep queue show 'a b', scripts/server.sh" }),
   "selector city = 'New York'",
   "run umount '/my share' && mount '/my share'",
   "- allow lockstep both 'a/#'",

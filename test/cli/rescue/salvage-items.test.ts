@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listSalvageItems } from '../../../src/cli/rescue/tails.ts';
+import { listSalvageItems } from '../../../src/cli/rescue/salvage-items.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 test('cut tails, stores kept aside and damaged journals are listed with size and reason; the store in use is not', async () => {
@@ -25,7 +25,7 @@ test('cut tails, stores kept aside and damaged journals are listed with size and
   expect(kept.sort()).toEqual([
     ['journal', 'aa/journal.damaged-1', 0, ''],
     ['store', 'bb.aside-1', 100, ''],
-    ['tail', 'aa/cut/7-100-120.seg', 12, 'epoch 7, entries 100 to 120'],
+    ['tail', 'aa/cut/7-100-120.seg', 12, ''],
   ]);
   expect(await listSalvageItems(join(root, 'nowhere'))).toEqual([]);
 });
