@@ -77,8 +77,8 @@ function Alerts(): JSX.Element {
     return {
       ...alert,
       refresh,
-      open: alert.open && [...alert.open, ...there],
-      openCount: (alert.openCount ?? 0) + openCount,
+      open: [...alert.open, ...there],
+      openCount: alert.openCount + openCount,
     };
   });
   return (
@@ -108,9 +108,8 @@ function Alerts(): JSX.Element {
   );
 }
 
-function Firing({ alert: { open, openCount = 0 } }: Readonly<{ alert: Alert }>): JSX.Element {
-  if (!open?.length)
-    return <StateLabel shape="off">{open === undefined ? 'not known' : 'not firing'}</StateLabel>;
+function Firing({ alert: { open, openCount } }: Readonly<{ alert: Alert }>): JSX.Element {
+  if (open.length === 0) return <StateLabel shape="off">not firing</StateLabel>;
   return (
     <>
       {open.map(({ subject, since, queue }) => (

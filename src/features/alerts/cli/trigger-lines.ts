@@ -16,9 +16,9 @@ const INDENT = '  ';
 export function triggerLines({ primary, secondary }: BothTriggerListings): string[] {
   const listings = [primary, secondary].filter((listing) => listing !== null);
   // The active server has the latest state.
-  const [first, second] = listings.sort((a, b) => Number(b.isServing) - Number(a.isServing));
-  if (first === undefined) return ['no server that is responding supports this list; upgrade both servers'];
-  const all = [first, ...(second === undefined ? [] : [second])].flatMap(({ triggers }) => triggers);
+  const all = listings
+    .sort((a, b) => Number(b.isServing) - Number(a.isServing))
+    .flatMap(({ triggers }) => triggers);
   const names = [...new Set(all.map(({ name }) => name))];
   if (names.length === 0) return ['the profile has no triggers'];
   return names.flatMap((name) => linesOf(all.filter((row) => row.name === name)));
@@ -31,7 +31,7 @@ function linesOf(rows: readonly Row[]): string[] {
   const { name, when, ways, muted } = row;
   return [
     ...block(`${name}: ${when}`, ''),
-    ...rows.flatMap(({ open = [], openCount = 0 }) => [
+    ...rows.flatMap(({ open, openCount }) => [
       ...open.flatMap(({ subject, since }) => block(`OPEN since ${dateText(since)}: ${subject}`)),
       ...(openCount > open.length ? block(`and ${openCount - open.length} more`) : []),
     ]),

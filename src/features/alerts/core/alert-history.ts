@@ -1,6 +1,5 @@
-/** What a trigger has reported, and its stored form. That survives a failover, also to or from an older release. */
+/** What a trigger has reported, and its stored form. That survives a failover and an upgrade. */
 import { subjectOf, type PairEvent } from '../../../core/events/index.ts';
-import { isCriticalCause } from './alert-traits.ts';
 
 /** Older releases store no causes. These stand for those that the subject has when it is next seen, or its warnings. */
 export const [ANY_CAUSE, ANY_WARNING] = ['*', '*warning'] as const;
@@ -31,12 +30,10 @@ type StoredSubjects = Readonly<{
   recent: readonly (readonly [subject: string, at: number, rank?: number, causes?: readonly string[]])[];
   /** The events that have ended subjects of `about`. */
   endings: readonly PairEvent[];
-  /** The problems of `about` that were reported as critical. */
+  /** Only in a history without `causes`: the problems of `about` that were reported as critical. */
   critical?: readonly string[];
   /** The reported causes of the subjects of `about`. */
   causes?: readonly (readonly [subject: string, causes: readonly string[]])[];
-  /** Only older releases use it. */
-  summarisedAt: number | null;
   unsent?: readonly (Omit<Unsent, 'causes'> & Partial<Unsent>)[];
 }>;
 
@@ -48,17 +45,16 @@ export type AlertHistory = Readonly<{
   isHushed: boolean;
   /** Older releases have this only for queues, or not at all. */
   queues?: StoredSubjects;
-  /** These four are what they have instead: time and rank of the last notice, and the events since. */
+  /** The time of the last notice, and the last event of `queues.unsent`. */
   toldAt: number | null;
-  gravity: number;
-  unsaid: number;
   last: PairEvent | null;
+  /** Only from older releases: the rank of that notice, and the number of events since. */
+  gravity?: number;
+  unsaid?: number;
 }>;
 
 export const EMPTY_ALERT_HISTORY: AlertHistory = {
   toldAt: null,
-  gravity: 0,
-  unsaid: 0,
   last: null,
   isOpen: false,
   about: [],
@@ -76,20 +72,18 @@ export function alertHistory(records: readonly SubjectRecord[], isHushed: boolea
       )
       .sort((a, b) => a[1] - b[1]),
     endings: records.flatMap(({ ending }) => ending ?? []),
-    critical: causes.filter(([, reported]) => reported.some(isCriticalCause)).map(([subject]) => subject),
     causes,
-    summarisedAt: null,
     unsent: records.flatMap(({ unsent }) => unsent ?? []),
   };
   const about = causes.map(([subject]) => subject);
-  const [, toldAt = null, gravity = 0] = queues.recent.at(-1) ?? [];
-  const { event: last = null, count: unsaid = 0 } = queues.unsent.at(-1) ?? {};
-  return { toldAt, gravity, unsaid, last, isOpen: about.length > 0, about, isHushed, queues };
+  const [, toldAt = null] = queues.recent.at(-1) ?? [];
+  const last = queues.unsent.at(-1)?.event ?? null;
+  return { toldAt, last, isOpen: about.length > 0, about, isHushed, queues };
 }
 
 /** `type`: the subject if an older release has stored none. */
 export function subjectsIn(history: AlertHistory, type: string): SubjectRecord[] {
-  const { queues, toldAt, gravity, unsaid: count, last, isOpen, isHushed } = history;
+  const { queues, toldAt, gravity = 0, unsaid: count = 0, last, isOpen, isHushed } = history;
   const records = new Map<string, SubjectRecord>();
   const set = (subject: string, fields: Partial<SubjectRecord>): void =>
     void records.set(subject, { ...(records.get(subject) ?? newSubjectRecord(subject)), ...fields });

@@ -25,7 +25,7 @@ export const isCritical = ({ type, fields }: PairEvent): boolean =>
 
 export const isCriticalCause = (cause: string): boolean => parseCause(cause)?.level === 'critical';
 
-/** Compares events of one type: a higher rank is worse. Older releases read the ranks in the stored history. */
+/** Compares events of one type: a higher rank is worse. The history stores these ranks. */
 export const rankOf = (event: PairEvent): number =>
   event.type === 'verdict'
     ? VERDICTS.indexOf(event.fields.word)

@@ -1,7 +1,4 @@
-/**
- * Opens the triggers of the profile on this server. If the other server has the first release, it stores which messages
- * are still to be sent, but sends none itself.
- */
+/** Opens the triggers of the profile on this server. */
 import type { ReportedStatus } from '../../../core/verdict/index.ts';
 import type { Clock } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
@@ -52,7 +49,7 @@ export function openTriggers(deps: TriggersDeps): AlertCoordinator {
     const { topic, payload } = request as Message; // From `publishViaPeer` of the other server.
     if (!pair.takesClients) throw new Error('only the active server can publish it');
     const result = await publish(topic, payload);
-    // Every release takes any answer for success.
+    // The other server takes any answer for success.
     if (result.kind !== 'sent') throw new Error(result.why);
     return null;
   });

@@ -37,10 +37,10 @@ export const triggersEndpoint = endpoint({
               .nullable(),
           }),
         ),
-        open: listOf(z.object({ subject: z.string(), since: timestamp, queue: z.string().optional() }))
-          .optional()
-          .describe('The first subjects for which it is firing on this server. Absent in older releases.'),
-        openCount: z.number().optional(),
+        open: listOf(
+          z.object({ subject: z.string(), since: timestamp, queue: z.string().optional() }),
+        ).describe('The first subjects for which it is firing on this server.'),
+        openCount: z.number(),
         muted: z.object({ until: timestamp, by: z.string(), why: z.string() }).nullable(),
       }),
     ),

@@ -14,6 +14,8 @@ const listing = (
       name: 'down',
       when: 'verdict with word DOWN, for 10 s',
       ways: [{ way: 'script', to: '/etc/lockstep/sms.sh', owed, latest }],
+      open: [],
+      openCount: 0,
       muted: null,
     },
   ],
@@ -29,12 +31,11 @@ test('what only one server has told counts, whichever serves', () => {
   ]);
 });
 
-test('a server that does not answer, or has no such list, is none to list', () => {
+test('a server that does not answer is none to list', () => {
   const waits = { is: 'waits', at: at(4), why: 'x'.repeat(200), sentAt: null } as const;
   const lines = triggerLines({ primary: null, secondary: listing(true, waits, 2) });
   expect(lines[1]).toMatch(/^ {2}script to \S+: 2 waiting since 2026-12-18 04:00:00:/);
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
-  expect(triggerLines({ primary: null, secondary: null })).toHaveLength(1);
   expect(triggerLines({ primary: { isServing: true, triggers: [] }, secondary: null })).toEqual([
     'the profile has no triggers',
   ]);
