@@ -4,7 +4,6 @@
  */
 export {
   KILL_AFTER_MS,
-  NO_SERVICES,
   LEASE_MARGIN_MS,
   ServiceLease,
   type LeaseResponse,

@@ -26,17 +26,9 @@ export type LeaseResponse = Readonly<{
   token: number;
   /** Services that are still running on it. */
   running: readonly string[];
-  /**
-   * Any other service may be running too, because an earlier process of that server had other settings. Absent in
-   * older releases.
-   */
-  isUnsure?: boolean;
+  /** Any other service may be running too, because an earlier process of that server had other settings. */
+  isUnsure: boolean;
 }>;
-/**
- * The response of an older server without services. It starts none, but services of an earlier process may still be
- * stopping.
- */
-export const NO_SERVICES = { token: 0, running: null } as const;
 
 /** This server's role in the pair. */
 export type ServiceRole = Readonly<{
@@ -99,20 +91,15 @@ export class ServiceLease {
   }
 
   /** `request.at`: a time before the request was sent. */
-  onResponse(
-    response: LeaseResponse | typeof NO_SERVICES,
-    request: LeaseRequest & Readonly<{ at: number }>,
-    now: number,
-  ): void {
+  onResponse(response: LeaseResponse, request: LeaseRequest & Readonly<{ at: number }>, now: number): void {
     this.#highest = Math.max(this.#highest, response.token);
     if (this.#term?.token !== request.token || this.token === null) return;
-    if (response.running !== null)
-      this.#term = { token: request.token, peerResponse: { ...response, at: now } };
+    this.#term = { token: request.token, peerResponse: { ...response, at: now } };
     this.#extend(request.at);
   }
 
   /** `running`: services that are running or about to start here. */
-  respond({ token }: LeaseRequest, running: readonly string[], now: number): LeaseResponse {
+  respond({ token }: LeaseRequest, running: readonly string[], now: number): Omit<LeaseResponse, 'isUnsure'> {
     if (token >= this.#highest) {
       this.#highest = token;
       this.#promisedAt = now;
@@ -124,7 +111,7 @@ export class ServiceLease {
   waitsUntil(service: string, now: number): number | null {
     if (this.token === null || this.#term === null || this.#until <= now) return Infinity;
     const { peerResponse } = this.#term;
-    if (peerResponse !== null && peerResponse.isUnsure !== true && !peerResponse.running.includes(service))
+    if (peerResponse !== null && !peerResponse.isUnsure && !peerResponse.running.includes(service))
       return null;
     const from = Math.max(this.#promisedAt, peerResponse?.at ?? -Infinity);
     const at = from + this.#leaseMs + LEASE_MARGIN_MS;

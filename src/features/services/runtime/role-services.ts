@@ -4,7 +4,6 @@
  * Source: features/services/core/service-lease.ts.
  */
 import {
-  NO_SERVICES,
   LEASE_MARGIN_MS,
   ServiceLease,
   type LeaseResponse,
@@ -73,9 +72,9 @@ export class RoleServices {
   }
 
   #handle(request: LeaseRequest): LeaseResponse {
-    const { services, running, now, changed } = this.#deps;
+    const { running, now, changed } = this.#deps;
     const { isUnsure } = this;
-    const response = this.#lease.respond(request, isUnsure ? services() : (running() ?? []), now());
+    const response = this.#lease.respond(request, running() ?? [], now());
     changed();
     return { ...response, isUnsure };
   }
@@ -90,10 +89,8 @@ export class RoleServices {
     this.#isRenewing = true;
     const response = await rpc.request(SUBJECT, { token }, leaseMs / 3);
     this.#isRenewing = false;
-    const request = { token, at };
-    if (response.kind === 'answered') this.#lease.onResponse(response.value as LeaseResponse, request, now()); // Made by the other server.
-    else if (response.kind === 'unknown') this.#lease.onResponse(NO_SERVICES, request, now());
-    else return;
+    if (response.kind !== 'answered') return;
+    this.#lease.onResponse(response.value as LeaseResponse, { token, at }, now()); // Made by the other server.
     changed();
   }
 }

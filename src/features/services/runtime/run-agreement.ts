@@ -41,8 +41,8 @@ export class RunAgreement {
   readonly #deps: RunAgreementDeps;
   #services: ServiceDefinitions;
   /**
-   * Services that have had their value since the start. They need no entry in the note, because an older release
-   * writes none, and a registry in a database works without an active server.
+   * Services that have had their value since the start. They need no entry in the note, because a registry in a
+   * database works without an active server.
    */
   readonly #original: Set<string>;
   /** Services that this server has declared not to have with `run: one`, each with the version that this outdates. */
@@ -145,8 +145,6 @@ export class RunAgreement {
   async #ask(request: Request): Promise<readonly string[]> {
     const response = await this.#deps.rpc.request(SUBJECT, request);
     if (response.kind === 'answered') return response.value as readonly string[]; // Made by `#handle` on the other server.
-    // An older release ignores the note, so waiting for it would gain nothing.
-    if (response.kind === 'unknown') return request.services;
     return request.services.filter((name) => !this.#note.runs.has(name));
   }
 }

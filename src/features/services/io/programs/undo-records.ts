@@ -34,7 +34,7 @@ export class UndoRecords {
 
   /**
    * Returns the programs to try for each record, in the order of their starts: the recorded one, then that of the
-   * profile (`configured`), which may have a corrected `down`. Older releases wrote only empty records.
+   * profile (`configured`), which may have a corrected `down`. A record may be empty.
    */
   list(configured: readonly ProgramSpec[]): ProgramSpec[][] {
     const found = readdirSync(this.#directory).map((name) => {
