@@ -19,8 +19,8 @@ export type ForwardReport = QueueFacts &
     state: 'runs' | 'waits' | 'stopped' | 'paused' | 'leftOver' | 'stands by';
     since: number;
     to: string | null;
-    isConnected?: boolean | undefined;
-    isCollecting?: boolean | undefined;
+    isConnected: boolean;
+    isCollecting: boolean;
     why: string;
     todo: string;
     waiting: number;
@@ -38,13 +38,12 @@ export type ForwardReport = QueueFacts &
     fetched?: number | undefined;
   }>;
 
-/** True if the active server has not declared its queue. Older releases show this only by the missing time. */
+/** True if the active server has not declared its queue. */
 export const collectsNothing = ({
   state,
-  since,
   isCollecting,
-}: Pick<ForwardReport, 'state' | 'since' | 'isCollecting'>): boolean =>
-  state !== 'stands by' && state !== 'leftOver' && !(isCollecting ?? since > 0);
+}: Pick<ForwardReport, 'state' | 'isCollecting'>): boolean =>
+  state !== 'stands by' && state !== 'leftOver' && !isCollecting;
 
 /** What the active server knows of a forward. */
 type Forward = Omit<ForwardReport, 'unreachable'>;
@@ -107,7 +106,7 @@ export function forwardNotes(forward: ForwardReport): string[] {
 }
 
 export function forwardStateText(forward: ForwardReport, now: number): string {
-  const { state, since, rate, why, isConnected = false } = forward;
+  const { state, since, rate, why, isConnected } = forward;
   if (collectsNothing(forward)) return notCollectedText(forward.whyNot ?? why);
   const time = since > 0 ? ` since ${sinceText(since, now)}` : '';
   switch (state) {

@@ -12,7 +12,6 @@ class Transfer {
   private static final int HEADER_BYTES = 400;
   /** The pause that ends a batch. */
   private static final long GAP_MS = 20;
-  private static long arrival = System.currentTimeMillis() * 1_000;
 
   private final Brokers brokers;
   private final Parent parent;
@@ -109,8 +108,6 @@ class Transfer {
     copy.setRedeliveryCounter(0);
     copy.setBrokerPath(null);
     copy.setJMSXGroupFirstForConsumer(false);
-    // Earlier releases need this to tell apart messages with the same _AMQ_DUPL_ID.
-    copy.setBrokerInTime(++arrival);
     return why == null;
   }
 

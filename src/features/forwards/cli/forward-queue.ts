@@ -28,8 +28,6 @@ type ChoiceFlags = QueueFlags & ConditionFlags & Readonly<{ from?: number; count
 type SkipFlags = ChoiceFlags & Readonly<{ before?: number; all: boolean }>;
 type AsideFlags = ChoiceFlags & Readonly<{ again: boolean; remove: boolean; json: boolean }>;
 
-/** An earlier release responds only when all messages are moved. Its timeout: a fixed part, and a part for each message. */
-const [MOVE_MS, MOVE_MS_EACH] = [120_000, 1] as const;
 const DONE = { skip: 'set aside', retry: 'queued again', remove: 'removed', end: 'removed with the queue' };
 
 export function addQueueCommands(group: Command): void {
@@ -97,7 +95,7 @@ async function skip(
     return changeChosen(servers, { type: 'skip', name, ...choiceOf(numbers, flags) }, (matches) =>
       ask(`${countText(matches)} of them`),
     );
-  // Only an age or only a count needs no search, and works with every release.
+  // Only an age or only a count needs no search.
   const many = Math.min(count ?? 0, waiting);
   await ask(
     olderThan === undefined
@@ -144,9 +142,8 @@ async function manageSetAside(
 
 async function end(name: string, flags: QueueFlags): Promise<void> {
   const servers = await serversOf(flags.on, flags);
-  const { waiting, aside, drops } = await rowOf(servers, name);
-  // Older releases keep them.
-  const more = aside === 0 || drops === undefined ? '' : `, and ${messagesText(aside)} set aside`;
+  const { waiting, aside } = await rowOf(servers, name);
+  const more = aside === 0 ? '' : `, and ${messagesText(aside)} set aside`;
   await confirm(
     flags,
     `This removes the queue of ${name} with ${messagesText(waiting)}${more}.`,
@@ -184,17 +181,13 @@ async function changeChosen(
   await change(servers, { ...request, before: counted.next, queueId: counted.queueId }, counted.messages);
 }
 
-/** `count`: the number of messages that the command may have to move. */
-const send = (servers: Servers, request: Request, count = 0) =>
-  runCommand<Report>(
-    servers,
-    (client) =>
-      client.post('/forward-queue', request, { query: AS_TASK, timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
-    { isAtomic: request.type === 'end' },
-  );
+const send = (servers: Servers, request: Request) =>
+  runCommand<Report>(servers, (client) => client.post('/forward-queue', request, { query: AS_TASK }), {
+    isAtomic: request.type === 'end',
+  });
 
 async function change(servers: Servers, request: Request, count: number): Promise<void> {
-  const report = await send(servers, request, count);
+  const report = await send(servers, request);
   if (report === null) return;
   const { messages, aside = 0, isFull = false } = report;
   const including = aside === 0 ? '' : `, including ${messagesText(aside)} set aside`;

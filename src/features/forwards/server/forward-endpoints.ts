@@ -36,11 +36,8 @@ export const forwardSchema = z.object({
     ),
   since: timestamp,
   to: z.string().nullable().describe('The address in use, without user, path and password.'),
-  isConnected: z.boolean().optional(),
-  isCollecting: z
-    .boolean()
-    .optional()
-    .describe('False: its queue is not declared yet, so it gets no messages.'),
+  isConnected: z.boolean(),
+  isCollecting: z.boolean().describe('False: its queue is not declared yet, so it gets no messages.'),
   why: z.string(),
   todo: z.string(),
   waiting: z.number().describe('Number of queued messages.'),

@@ -51,14 +51,11 @@ test('a line says whether there is a connection, whether messages are collected,
     lines(
       row({ name: 'a', state: 'waits', why: 'b answers 503' }),
       row({ name: 'b', ...undeclared, isCollecting: false }),
-      // As release 0.3.0 reports it.
-      row({ name: 'c', ...undeclared, isCollecting: undefined, isConnected: undefined }),
       row({ name: 'd', dropped: 2, drops: dropped({ expired: 5 }, at(8, 0)) }),
     ),
   ).toEqual([
     'a  connected, but stuck since 02:10: b answers 503; nothing queued',
     'b  not declared yet, so no messages are collected: the other server is not connected; nothing queued',
-    'c  not declared yet, so no messages are collected: the other server is not connected; nothing queued',
     'd  running; nothing queued; 5 messages dropped (expired), the last at 2026-12-18 08:00',
   ]);
 });

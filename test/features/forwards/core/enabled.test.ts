@@ -23,7 +23,7 @@ test.each([true, false])(
     expect('site' in enabledForwards({ site })).toBe(enabled);
     expect(readsQueues({ site })).toBe(enabled);
     expect(forwardQueues({ site: { ...site, from: ['a/#'], limits } }).length > 0).toBe(enabled);
-    // An earlier release compares its forwards with these.
+    // The last release compares its forwards with these.
     expect('enabled' in withoutUnusedKeys(site)).toBe(!enabled);
   },
 );
