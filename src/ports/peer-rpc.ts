@@ -11,7 +11,7 @@ export type RpcResult<T> = Readonly<
   | { kind: 'answered'; value: T }
   /** The other server knows the subject but refuses, and gives a reason. */
   | { kind: 'refused'; why: string }
-  /** The other server's release does not know the subject. */
+  /** The other server has no handler for the subject, because of its profile or its release. */
   | { kind: 'unknown'; why: string }
   /** There is no connection to the other server, or no response arrived in time. */
   | { kind: 'silent'; why: string }

@@ -32,7 +32,7 @@ import { recordInterrupted } from './api/message-audit.ts';
 import { AddressMonitor } from './clients/address-monitor.ts';
 import { AwayTimes } from './clients/away-times.ts';
 import { ClientWaits } from './clients/client-waits.ts';
-import { isPeerOlder, openDirectory } from './clients/open-directory.ts';
+import { openDirectory } from './clients/open-directory.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { ruleFindings } from './doctor/rule-checks.ts';
@@ -434,7 +434,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         for (const one of whileActive) one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
-        directory.update(pair.takesClients, isPeerOlder(opened));
+        directory.update(pair.takesClients);
         awayTimes.update(pair.takesClients);
         readiness.onTransition();
         statusFeed.onTransition(status);

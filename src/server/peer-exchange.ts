@@ -43,7 +43,7 @@ export class PeerExchange<T> {
     rpc.handle(subject, receive, { isConfidential });
   }
 
-  /** Null if the other server's release does not tell it. It stays while that server is away. */
+  /** Null until the other server has told it. It stays while that server is away. */
   get theirs(): T | null {
     return this.#theirs;
   }
@@ -62,7 +62,6 @@ export class PeerExchange<T> {
     if (id === null || (isKnown && (this.#updates += 1) % UPDATES_PER_REQUEST !== 0)) return;
     this.#told = [id, own];
     const response = await rpc.request(subject, own);
-    if (response.kind === 'unknown') return this.#accept(null);
     const theirs = response.kind === 'answered' ? schema.safeParse(response.value).data : undefined;
     if (theirs !== undefined) return this.#accept(theirs);
     if (isKnown) return;
@@ -76,7 +75,7 @@ export class PeerExchange<T> {
     };
   }
 
-  #accept(theirs: T | null): void {
+  #accept(theirs: T): void {
     this.#theirs = theirs;
     this.#failures = null;
     this.#deps.onTold?.();

@@ -4,8 +4,6 @@ import { existsSync } from 'node:fs';
 import type { ServerName } from '../base/index.ts';
 
 const TIMEOUT_MS = 60_000;
-/** The exit code of an earlier release, which has started but does not know the option. */
-const UNKNOWN_OPTION = 2;
 
 /** Returns null if it could. `isChecked`: a command on this machine has checked the installed program. */
 export async function whyProgramFails(server: ServerName, isChecked: boolean): Promise<string | null> {
@@ -16,7 +14,7 @@ export async function whyProgramFails(server: ServerName, isChecked: boolean): P
   return new Promise((resolve) => {
     const options = { timeout: TIMEOUT_MS, windowsHide: true };
     execFile(node, [program, 'serve', server, '--check-program'], options, (failure, _, output) => {
-      if (failure === null || failure.code === UNKNOWN_OPTION) return resolve(null);
+      if (failure === null) return resolve(null);
       const reason = /^(?:lockstep|\w*Error[^:]*): (.*?)(?: \[LS_\w+\])?$/m.exec(output)?.[1];
       resolve(
         reason ??

@@ -16,7 +16,6 @@ export type LineDirection = Speed | Readonly<{ kind: 'dropsLarge' | 'interrupted
 /** `out`: from the server that ran the test. `back`: to it. */
 export type LineTestResult = Readonly<
   | { kind: 'tested'; roundTripMs: number; out: LineDirection; back: LineDirection }
-  | { kind: 'unsupported' }
   | { kind: 'unreachable'; why: string }
 >;
 
@@ -34,8 +33,6 @@ const USABLE = 0.75;
 export function lineFinding(result: LineTestResult, facts: LineFacts): Finding {
   const { server, peerHost } = facts;
   const peer = otherServer(server);
-  if (result.kind === 'unsupported')
-    return unchecked(`the ${peer} runs an older release`, `Upgrade the ${peer}`);
   if (result.kind === 'unreachable')
     return unchecked(result.why, `Check that the ${server} can reach backchannel.port of the ${peer}`);
   const { out, back, roundTripMs } = result;

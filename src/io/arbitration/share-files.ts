@@ -267,7 +267,6 @@ export class ShareFiles {
       .map(Number);
   }
 
-  /** Older releases ignore this file. */
   #notePath(server: ServerName): string {
     return `${this.#blockPath(server)}.stopped`;
   }

@@ -6,7 +6,7 @@
  *     lockstep-bytes: <size of the response>
  *
  * TLS with the pair's key authenticates both sides, so a probe needs no hello. Its handshake fits into small packets,
- * and it keeps a line from compressing the data. An older release refuses a probe like any request without a proof.
+ * and it keeps a line from compressing the data.
  */
 import { Agent, request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -17,22 +17,20 @@ export const LINE_PATH = `/questions/${LINE_SUBJECT}`;
 const SIZE_HEADER = 'lockstep-bytes';
 /** On a line that drops large packets, the end of a connection does not arrive either. */
 const IDLE_MS_MAX = 30_000;
-const UNSUPPORTED = { kind: 'unknown', why: "the other server's release does not support this" } as const;
+const REFUSED = { kind: 'refused', why: 'the other server has refused the probe' } as const;
 
-/** `isUnsupported`: the other server's hello does not list the subject. */
-export function openLineProbe(connect: () => Duplex, isUnsupported: boolean): LineProbe {
+export function openLineProbe(connect: () => Duplex): LineProbe {
   const agent = Object.assign(new Agent({ keepAlive: true, maxSockets: 1 }), { createConnection: connect });
   return {
     exchange: ({ out, back }, timeoutMs) =>
       new Promise<RpcResult<null>>((settle) => {
-        if (isUnsupported) return settle(UNSUPPORTED);
         const silent = ({ message }: Error): void => settle({ kind: 'silent', why: message });
         const headers = { authorization: 'TLS', [SIZE_HEADER]: back };
         const outgoing = httpRequest({ agent, method: 'POST', path: LINE_PATH, headers }, (response) =>
           response
             .on('error', silent)
             .on('end', () =>
-              settle(response.statusCode === 200 ? { kind: 'answered', value: null } : UNSUPPORTED),
+              settle(response.statusCode === 200 ? { kind: 'answered', value: null } : REFUSED),
             )
             .resume(),
         );

@@ -99,7 +99,7 @@ export class HttpPeerRpc implements PeerRpc {
     if (!info.answers.includes(subject))
       return Promise.resolve({
         kind: 'unknown',
-        why: `the other server's release does not support requests about ${subject}. Upgrade it`,
+        why: `the other server takes no requests about ${subject}. Compare the profiles and releases of both servers`,
       });
     const body = Buffer.from(JSON.stringify(payload ?? null));
     const number = ++this.#lastNumber;
@@ -129,8 +129,7 @@ export class HttpPeerRpc implements PeerRpc {
   }
 
   openLineProbe(): LineProbe {
-    const isUnsupported = this.#deps.peerInfo()?.answers.includes(LINE_SUBJECT) === false;
-    return openLineProbe(() => this.#connectTls(), isUnsupported);
+    return openLineProbe(() => this.#connectTls());
   }
 
   /** Opens a new connection for each request. A reused one could lead to a process that has ended. */

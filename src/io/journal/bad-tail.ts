@@ -1,6 +1,6 @@
 /**
  * The note that a start has cut a bad tail off the journal. It is the name of an empty file, so a full disk has space
- * for it, and no bit in it can change. Older releases ignore it. Source: PROTOCOL.md §2 Tail; REASONS.md A15.
+ * for it, and no bit in it can change. Source: PROTOCOL.md §2 Tail; REASONS.md A15.
  */
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -67,7 +67,6 @@ export class DirectoryService implements ClientDirectory {
   #cancelLate: Cancel = () => undefined;
   #cancelNotify: Cancel | null = null;
   #wasActive = false;
-  #hasWarnedOfPeer = false;
   #isClosed = false;
 
   constructor(deps: DirectoryServiceDeps, options: DirectorySettings, directory: Directory) {
@@ -170,15 +169,7 @@ export class DirectoryService implements ClientDirectory {
   }
 
   /** A server that takes over checks the accounts immediately. */
-  update(isActive: boolean, isPeerOlder: boolean): void {
-    const warns = isPeerOlder && this.isEnabled;
-    if (warns && !this.#hasWarnedOfPeer)
-      this.#deps.log.write({
-        level: 'warn',
-        code: 'LS_LDAP_RELEASES',
-        text: directoryErrors.LS_LDAP_RELEASES(),
-      });
-    this.#hasWarnedOfPeer = warns;
+  update(isActive: boolean): void {
     if (isActive && !this.#wasActive) {
       this.#recheck.runSoon();
       if (this.#ofServers.state !== 'up') this.probeSoon();

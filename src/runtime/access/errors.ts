@@ -55,7 +55,5 @@ export type AccessErrorCode = keyof typeof accessErrors;
 export const directoryErrors = {
   LS_LDAP_DOWN: (state: 'down' | 'degraded' | 'late', why: string) =>
     `${{ down: 'No LDAP server is available', degraded: 'An LDAP server is not available', late: 'LDAP is too slow' }[state]}: ${why}`,
-  LS_LDAP_RELEASES: () =>
-    "The other server's release has no directory logins. If it takes over, these accounts lose their access and may lose their subscriptions. Upgrade it",
   LS_LDAP_ACCOUNT: (user: string, what: string) => `The account ${quoted(user)} ${what}`,
 } as const;

@@ -35,7 +35,6 @@ export class PeerCopies {
     const { store, broker, lastSeq } = this.#replica;
     const request: Request = { ...wanted, epochs: store.journal.epochs, last: lastSeq };
     const result = await this.#rpc.fetch(SUBJECT, request);
-    if (result.kind === 'unknown') return;
     if (result.kind !== 'answered') throw new Error(result.why);
     const pieces: Uint8Array[] = [];
     for await (const piece of result.value) pieces.push(piece);

@@ -110,7 +110,6 @@ export class ClientWaits {
 
   async #requestWhyNoReset(): Promise<string | null> {
     const response = await this.#deps.rpc.request(SUBJECT, null, RESPONSE_MS_MAX);
-    if (response.kind === 'unknown') return `The ${this.#standby} runs an older release. Upgrade it.`;
     if (response.kind === 'answered')
       return typeof response.value === 'string'
         ? toSentence(`the ${this.#standby} reports: ${response.value}`)

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../base/index.ts';
-import { hasFeature } from '../../core/pair/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import { NodeScrypt } from '../../io/passwords/index.ts';
 import type { RunningProfile } from '../../profile/index.ts';
@@ -19,9 +18,6 @@ type Deps = Readonly<{
   clock: Clock;
   log: Log;
 }>;
-
-export const isPeerOlder = ({ pair: { peerRelease } }: ServerCore): boolean =>
-  peerRelease !== null && !hasFeature(peerRelease.knows, 'directoryLogins');
 
 export function openDirectory(
   { access, broker, connections, metadata, pair }: ServerCore,

@@ -39,7 +39,6 @@ export class LineTest {
       let first = await this.#probe.exchange(EMPTY, CONNECT_MS);
       // Whenever the backchannel connects, the other server closes connections that are still in their handshake.
       if (first.kind === 'silent') first = await this.#probe.exchange(EMPTY, CONNECT_MS);
-      if (first.kind === 'unknown') return { kind: 'unsupported' };
       if (first.kind !== 'answered') return { kind: 'unreachable', why: first.why };
       for (let n = 0; n < SAMPLES; n += 1)
         this.#roundTripMs = Math.min(this.#roundTripMs, (await this.#time('out', 0, CONNECT_MS)) ?? Infinity);

@@ -116,7 +116,6 @@ export class EventReplication {
       for (const done of waiters) done();
     }
     session.isSending = false;
-    // An earlier release does not know the subjects, which `request` reports without asking it.
     if (!isSent && session === this.#session) this.#restart(session.peer, RETRY_MS);
   }
 

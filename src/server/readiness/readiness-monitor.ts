@@ -1,7 +1,4 @@
-/**
- * Runs the checks of machine-keys.ts that no other part has, and compares their results with the other server's. An
- * earlier release tells nothing, and counts as able.
- */
+/** Runs the checks of machine-keys.ts that no other part has, and compares their results with the other server's. */
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';

@@ -112,13 +112,17 @@ test.each([
   ['offered', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
   ['off', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
   ['required', 'no mode', REFUSALS.version, ['LS_CHANNEL_VERSION']],
-] as const)('with tls: %s, a plain connection with the nonce "%s" gets %i', async (tls, nonce, refusal, said) => {
-  const pair = await WsPair.fresh();
-  onTestFinished(pair.close);
-  const primary = await pair.start('primary', { options: { dialInterval: 60_000, tls } });
-  for (let attempt = 0; attempt < 3; attempt++) expect(await dialWith(nonce, pair.ports.primary)).toBe(refusal);
-  expect(codes(primary)).toEqual(said);
-});
+] as const)(
+  'with tls: %s, a plain connection with the nonce "%s" gets %i',
+  async (tls, nonce, refusal, said) => {
+    const pair = await WsPair.fresh();
+    onTestFinished(pair.close);
+    const primary = await pair.start('primary', { options: { dialInterval: 60_000, tls } });
+    for (let attempt = 0; attempt < 3; attempt++)
+      expect(await dialWith(nonce, pair.ports.primary)).toBe(refusal);
+    expect(codes(primary)).toEqual(said);
+  },
+);
 
 test('a listener that states no TLS mode is refused, with one line that names the ways on', async () => {
   const pair = await WsPair.fresh();

@@ -13,7 +13,7 @@ async function transfer(size: number, mbits: number, isAnswered = true) {
       seen.probes += 1;
       seen.ms += queueMs + 50;
       queueMs = 0;
-      return isAnswered ? { kind: 'answered', value: null } : { kind: 'unknown', why: 'older release' };
+      return isAnswered ? { kind: 'answered', value: null } : { kind: 'silent', why: 'no response' };
     },
     close: () => void (seen.isClosed = true),
   };

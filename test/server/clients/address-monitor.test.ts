@@ -21,7 +21,7 @@ store: { path: store }
 ${more}`,
   });
 
-/** Each has its running profile, and that of its next start. Null: an earlier release. Returns why each lacks the need. */
+/** Each has its running profile, and that of its next start. Null: it is not responding. Returns why each lacks the need. */
 async function lacks(
   ...both: readonly (readonly [running: string, next?: string] | null)[]
 ): Promise<string[]> {
@@ -40,7 +40,7 @@ async function lacks(
         handle: (_, handler) => void (handlers[server] = handler),
         request: async (_, body) => {
           const handler = handlers[otherServer(server)];
-          return handler ? { kind: 'answered', value: await handler(body) } : { kind: 'unknown', why: '' };
+          return handler ? { kind: 'answered', value: await handler(body) } : { kind: 'silent', why: '' };
         },
       },
       onResult: ({ why }) => void (whys[n] = why),
@@ -61,7 +61,7 @@ test.each([
   expect(await lacks([OPEN + SITE], [own])).toEqual(['', `${why}, and this server does not`]);
 });
 
-test('each server may listen on its own address, and an earlier release counts as able', async () => {
+test('each server may listen on its own address, and lacks nothing beside a silent one', async () => {
   const at = (host: string) => [`listeners: { mqtt: { host: ${host} } }`] as const;
   expect(await lacks(at('10.0.0.1'), at('10.0.0.2'))).toEqual(['', '']);
   expect(await lacks([OPEN + SITE], null)).toEqual(['', '']);

@@ -59,8 +59,6 @@ test('the standby is asked whether it can reset connections, again after a minut
   state.answer = { kind: 'silent', why: 'no answer' };
   state.pair.peerHello.incarnation = 'second';
   expect(await remedy()).toMatch(/^The secondary did not report/);
-  state.answer = { kind: 'unknown', why: '' };
-  expect(await remedy()).toMatch(/^The secondary runs an older release/);
   state.pair.peerState = 'DEAD';
   expect(await remedy()).toMatch(/^The secondary is not connected/);
 });

@@ -96,7 +96,6 @@ test('after a new connection, only the hours that differ are sent', async () => 
 
 test.for([
   ['is frozen', () => new Promise<never>(() => undefined), 1_000],
-  ['has an earlier release', async () => ({ kind: 'unknown', why: '' }) as const, 0],
   ['refuses', async () => ({ kind: 'refused', why: '' }) as const, 0],
 ] as const)(
   'a command does not hang if the other server %s, which gets the event later',

@@ -7,8 +7,7 @@ import type { SlicedWork } from '../../../base/index.ts';
 
 /**
  * A directory has its own entry, whose path ends with a slash; the top is `/`. Only directories that contain
- * files have one. In the text form, their permissions follow the first file in them, where earlier releases
- * ignore them.
+ * files have one. In the text form, their permissions follow the first file in them.
  */
 export const isDirectoryPath = (path: string): boolean => path.endsWith('/');
 /** Used in place of a directory's hash. */

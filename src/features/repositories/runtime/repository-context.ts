@@ -48,7 +48,7 @@ export type SyncOffer = Readonly<{
   word: string;
   /**
    * True if there is no copy yet and no operator has chosen whose files to keep. A directory that has files of
-   * its own then answers `other`. An earlier release ignores this field.
+   * its own then answers `other`.
    */
   isFirst?: boolean;
 }>;

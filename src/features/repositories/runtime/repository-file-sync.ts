@@ -210,7 +210,7 @@ export class RepositoryFileSync {
   /** Restores a file that was set aside here or on the other server. The file that it replaces is set aside in turn. */
   async restore(file: AsideFileRef, isHere: boolean): Promise<void> {
     const { directory, clock, rpc, name, log } = this.#context;
-    // An earlier release would return any file it is asked for, so this server checks the request itself.
+    // The file is written on this server, so it does not rely on the other server's check.
     const why =
       whyInvalidPath(file.path) ??
       (isBatch(file.batch) && isValidPermissions(file.rights) ? null : 'no such file is set aside');

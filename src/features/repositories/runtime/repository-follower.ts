@@ -181,8 +181,7 @@ export class RepositoryFollower {
       text: repositoryErrors.LS_REPOSITORY_ASIDE({ name, files, me, other }),
     });
     emit({ type: 'aside', fields: { repository: name, files } });
-    // Operators may look for a change in the log of either server. An earlier release does not understand
-    // this request.
+    // Operators may look for a change in the log of either server.
     void rpc.request(REPOSITORY_SUBJECTS.changed, { repository: name, files } satisfies StandbyChanges);
   }
 }

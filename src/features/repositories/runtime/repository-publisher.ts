@@ -33,7 +33,7 @@ const STOPPED_MS = 5_000;
 const SLACK_MS = 5;
 
 /**
- * `nobody`: there is no connection. `unknown`, `refused`: the other server does not know repositories, or not
+ * `nobody`: there is no connection. `unknown`, `refused`: the other server has no repositories, or not
  * this one.
  */
 type OfferResult = Readonly<
