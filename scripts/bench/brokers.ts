@@ -26,7 +26,6 @@ const MIB = 1024 * 1024;
  * The limits allow the many clients of a benchmark, which all have one address.
  */
 export const BENCH_SETTINGS: readonly string[] = [
-  // Only these options, because an earlier build may not know the others.
   ...(Object.keys(TIMING_MS) as (keyof typeof TIMING_MS)[]).map(
     (key) => `timing.${key}=${pairOptions[key].default}`,
   ),
@@ -117,16 +116,15 @@ export async function addListener(
   return portOf;
 }
 
-/** Returns a protected pair with an AMQP listener. By default, only that of this checkout also has one for OpenWire. */
+/** Returns a protected pair with listeners for AMQP and OpenWire. */
 export async function startedAmqpPair(
   session: Session,
   sets: readonly string[] = [],
-  hasOpenWire = session.program === null,
 ): ReturnType<typeof startedPair> {
   const ports: Partial<Record<'amqp' | 'openwire', (name: ServerName) => number>> = {};
   const started = await startedPair(session, sets, async (pair) => {
     ports.amqp = await addListener(pair, 'amqp');
-    if (hasOpenWire) ports.openwire = await addListener(pair, 'openwire');
+    ports.openwire = await addListener(pair, 'openwire');
   });
   return {
     ...started,

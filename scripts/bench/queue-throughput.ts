@@ -21,7 +21,7 @@ const NAMES = {
   transacted: 'pair: queues 256 B 16×10 AMQP in transactions',
 } as const;
 
-/** Uses a pair of its own, because an AMQP listener raises the formats. */
+/** Uses a pair of its own, which has an AMQP listener. */
 export async function measureQueues(session: Session, seconds: number): Promise<void> {
   if (
     ![...Object.values(NAMES), ...SHAPES.map((shape) => nameOf('pair', shape))].some((name) =>
@@ -29,12 +29,7 @@ export async function measureQueues(session: Session, seconds: number): Promise<
     )
   )
     return;
-  const pair = await startedAmqpPair(session).catch((failure: unknown) => {
-    if (session.program === null) throw failure;
-    session.report.note(nameOf('pair', PLAIN), 'this build does not start with an AMQP listener');
-    return null;
-  });
-  if (pair === null) return;
+  const pair = await startedAmqpPair(session);
   const amqpPoint = (name: string, subject: Subject, shape: AmqpShape): Point => ({
     name,
     measure: () => measureAmqp(subject, shape, seconds, (n) => `/queue/amqp-${n}`),

@@ -5,7 +5,7 @@ import { ADDRESS, type Machine } from './machines.ts';
 
 export const other = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
-/** The directory of an earlier release, within the program's. */
+/** The directory of the last release, within the program's. */
 export const RELEASED = 'released';
 
 export type PairDeps = Readonly<{
@@ -18,7 +18,7 @@ export type PairDeps = Readonly<{
 
 export class Pair {
   readonly machines: PairDeps['machines'];
-  /** The server that runs the earlier release; null if there is none. */
+  /** The server that runs the last release; null if there is none. */
   released: ServerName | null = null;
   readonly #deps: PairDeps;
 
@@ -57,7 +57,6 @@ export class Pair {
     };
     const all = [...Object.entries(keys).map((pair) => pair.join('=')), ...this.#deps.sets, ...sets];
     const program = server === this.released ? `/program/${RELEASED}` : '/program';
-    // The first release has no `--on`.
     const on = word === 'serve' ? server : `--on ${server}`;
     return `LOCKSTEP_HOME=/tmp node ${program}/dist/cli/main.js ${word} ${on} ${all.map((set) => `--set ${set}`).join(' ')}`;
   }
@@ -73,7 +72,7 @@ export class Pair {
     return active;
   }
 
-  /** Like `protected`, but first switches over to the server with the earlier release, if there is one. */
+  /** Like `protected`, but first switches over to the server with the last release, if there is one. */
   async withReleasedActive(): Promise<ServerName> {
     const active = await this.protected();
     const { released } = this;

@@ -6,9 +6,9 @@
  * long clients waited and whether anything acknowledged was lost. See
  * docs/internals/verification.md, "The lab".
  *
- *     npm run lab -- [--share nfs,smb] [--lease 90] [--lost COMMIT] [--set timing.keeperTimeout=8000] [looks doctor kill freezeProcess cut freeze reboot]
+ *     npm run lab -- [--share nfs,smb] [--lease 90] [--last-release] [--set timing.keeperTimeout=8000] [looks doctor kill freezeProcess cut freeze reboot]
  *
- * `--lost`: before each fault, the server that will fail is one of that release. `--consoles`: prints what the
+ * `--last-release`: in each fault, the server that fails runs that release. `--consoles`: prints what the
  * servers have logged, after the faults.
  *
  * Exit code 1: something was wrong.
@@ -22,7 +22,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import type { ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { releasedProgram } from '../../test/support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../../test/support/processes/releases.ts';
 import type { LoadReport } from '../bench/load.ts';
 import { native } from '../bench/native.ts';
 import { INSIDE, isolated } from '../chaos/isolate.ts';
@@ -42,7 +42,7 @@ const { values, positionals } = parseArgs({
   options: {
     share: { type: 'string', default: 'nfs,smb' },
     lease: { type: 'string', default: String(LEASE_SECONDS) },
-    lost: { type: 'string' },
+    'last-release': { type: 'boolean', default: false },
     consoles: { type: 'boolean', default: false },
     set: { type: 'string', multiple: true, default: [] },
     [INSIDE.slice(2)]: { type: 'boolean', default: false },
@@ -86,12 +86,12 @@ async function shippedProgram(folder: string): Promise<string> {
     packages: 'external',
     plugins: [directImports],
   });
-  if (values.lost === undefined) {
+  if (!values['last-release']) {
     execFileSync('npm', ['prune', '--omit=dev', '--ignore-scripts'], { cwd: directory, stdio: 'ignore' });
     return directory;
   }
-  const main = await releasedProgram(values.lost);
-  if (main === null) throw new Error(`--lost: there is no commit ${values.lost}`);
+  const main = await releasedProgram(LAST_RELEASE);
+  if (main === null) throw new Error('the clone is missing the last release; run git fetch --unshallow');
   // It finds the libraries of this checkout in the directory above, including those that are bundled today.
   for (const part of ['dist', 'profiles', 'package.json'])
     cpSync(join(main, '../../..', part), join(directory, RELEASED, part), { recursive: true });
@@ -174,7 +174,7 @@ class Lab {
   }
 
   async #break(faults: readonly Fault[]): Promise<boolean> {
-    if (values.lost !== undefined) this.#pair.released = 'primary';
+    if (values['last-release']) this.#pair.released = 'primary';
     for (const server of ['primary', 'secondary'] as const) await this.#pair.serve(server);
     console.log(
       '| share | fault | no acknowledgement ms | no delivery ms | acknowledged | lost | twice | out of order |',
@@ -267,6 +267,6 @@ if (process.argv.includes(INSIDE)) process.exitCode = await run();
 else {
   // Debian may be unreachable on the machine that runs the lab.
   image(say);
-  if (values.lost !== undefined) await releasedProgram(values.lost);
+  if (values['last-release']) await releasedProgram(LAST_RELEASE);
   process.exitCode = await isolated();
 }

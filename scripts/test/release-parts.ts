@@ -27,10 +27,7 @@ function lacksOfLongTests(): Lack[] {
     ...root('partly'),
     ...programs('partly', 'micromamba'),
     ...lack('partly', names === '' ? null : `it needs ${names}; run npm run test:long -- --install`),
-    ...lack(
-      'partly',
-      isShallow ? 'the clone is missing the earlier releases; run git fetch --unshallow' : null,
-    ),
+    ...lack('partly', isShallow ? 'the clone is missing the last release; run git fetch --unshallow' : null),
     ...lack('partly', whyNoArmNode() === null ? null : 'the tests for Arm need NODE_DOWNLOADS'),
   ];
 }

@@ -21,7 +21,7 @@ export const SUITES = {
   integration: {
     command: 'npm run test:integration',
     contents:
-      'more tests with real servers, a browser, databases, Mosquitto, the packages and earlier releases',
+      'more tests with real servers, a browser, databases, Mosquitto, the packages and the last release',
     tagsFilter: 'integration && !long',
     packageLists: ['integration-packages.txt'],
   },

@@ -39,7 +39,7 @@ export const jms: Bench = {
   question:
     'How many persistent JMS messages per second can producers send that wait for each send, or for each commit?',
   setup:
-    'The points `shape` are 15 ways in which programs use ActiveMQ’s client with its defaults, from request and reply to a connection for each send. In `xa-1` and `xa-16`, each program receives, sends, prepares and commits. Their messages have 1 KiB, and each has one run as its warm-up. An earlier commit needs OpenWire. In the other points, each producer has its own connection and queue, with one consumer that acknowledges automatically. Messages have 256 B, and a transaction has ten. A transacted listener receives one of the hundred messages in its queue, sends one to that queue, and commits. The same Java program uses Qpid JMS 2 and the OpenWire client of Debian’s ActiveMQ. With `--against activemq`, that client also runs against one ActiveMQ, which stores on one disk. It needs a JDK. `without Java` sends the same traffic with the load generator for AMQP, and `MQTT topics` with the one for MQTT. `floor` is what Node allows one waiting producer: two processes only write each message and answer. `--sync` delays the syncs of every broker, as in `slow-disk`.',
+    'The points `shape` are 15 ways in which programs use ActiveMQ’s client with its defaults, from request and reply to a connection for each send. In `xa-1` and `xa-16`, each program receives, sends, prepares and commits. Their messages have 1 KiB, and each has one run as its warm-up. In the other points, each producer has its own connection and queue, with one consumer that acknowledges automatically. Messages have 256 B, and a transaction has ten. A transacted listener receives one of the hundred messages in its queue, sends one to that queue, and commits. The same Java program uses Qpid JMS 2 and the OpenWire client of Debian’s ActiveMQ. With `--against activemq`, that client also runs against one ActiveMQ, which stores on one disk. It needs a JDK. `without Java` sends the same traffic with the load generator for AMQP, and `MQTT topics` with the one for MQTT. `floor` is what Node allows one waiting producer: two processes only write each message and answer. `--sync` delays the syncs of every broker, as in `slow-disk`.',
   unit: 'messages per second; ms for a send, or for a whole transaction',
   columns: throughput.columns,
   needsBuild: true,
@@ -59,7 +59,7 @@ export const jms: Bench = {
     const settings =
       session.program === null ? NEW_PAIR : await newPairSettings(session.program).catch(() => []);
     const hasDirectDelivery = settings.some((one) => one.includes('directDelivery'));
-    const pair = await startedAmqpPair(session, hasDirectDelivery ? NEW_PAIR : [], true);
+    const pair = await startedAmqpPair(session, hasDirectDelivery ? NEW_PAIR : []);
     const floor = throughputPoint(session, await barePair(session), SINGLE);
     await session.warmedUp([{ ...floor, name: 'floor: 1×1 send' }, ...shapePoints(session, pair)]);
     await session.alternate([

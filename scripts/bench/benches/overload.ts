@@ -7,7 +7,7 @@ export const overload: Bench = {
   name: 'overload',
   question: 'How much of its peak rate does a consumer get at twice the load that the pair can carry?',
   setup:
-    'Messages of 256 B, and up to 64 unacknowledged ones for each producer. MQTT: 2,000 devices and one durable subscriber with the default window of 100. AMQP: 200 producers and one consumer of their queue, with a credit of 100. The offered rate rises by half until the consumer gets less than half of it; its best rate is the peak. Then twice the peak is offered. The load generator shares the machine. An earlier commit needs AMQP.',
+    'Messages of 256 B, and up to 64 unacknowledged ones for each producer. MQTT: 2,000 devices and one durable subscriber with the default window of 100. AMQP: 200 producers and one consumer of their queue, with a credit of 100. The offered rate rises by half until the consumer gets less than half of it; its best rate is the peak. Then twice the peak is offered. The load generator shares the machine.',
   unit: 'messages per second; per cent of the peak',
   columns: { peak: '1/s', acknowledged: '1/s', delivered: '1/s', share: '%', lost: '' },
   needsBuild: true,

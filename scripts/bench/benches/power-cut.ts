@@ -22,7 +22,7 @@ type SetUp = Readonly<{
 }>;
 
 const ALL = [mosquitto('floating address'), mqttJs('floating address'), paho('floating address')];
-/** They run in every set-up, but only with this checkout, because releases up to 0.3.0 have no AMQP. */
+/** They run in every set-up. */
 const AMQP = [rhea, proton];
 const SHORT = Object.entries(SHORT_TIMEOUTS).map(([key, ms]) => `timing.${key}=${ms}`);
 const SET_UPS: readonly SetUp[] = [
@@ -54,13 +54,12 @@ export const powerCut: Bench = {
 };
 
 async function measure(session: Session, { name, lock, sets, floating }: SetUp): Promise<void> {
-  const amqp = session.program === null ? AMQP : [];
-  const { pair } = await unstartedPair(session, amqp.length === 0 ? sets : [...sets, ...AMQP_LISTENER]);
+  const { pair } = await unstartedPair(session, [...sets, ...AMQP_LISTENER]);
   const site = await PowerCutSite.start(pair, lock, (end) => session.closeLater(end));
   const devices = [
     ...floating,
-    ...amqp.map((device) => device('floating address')),
-    ...[mqttJs, ...amqp].map((device) => device('two addresses')),
+    ...AMQP.map((device) => device('floating address')),
+    ...[mqttJs, ...AMQP].map((device) => device('two addresses')),
   ];
   const connected = new ConnectedClients(site, devices);
   for (let run = 1; run <= session.options.runs && !session.isClosing; run += 1) {

@@ -32,8 +32,6 @@ export const startup: Bench = {
     for (let run = 1; run <= session.options.runs; run += 1)
       for (const messages of sizes)
         for (const { isKilled, isAmqp } of VARIANTS) {
-          // An earlier build may have no AMQP.
-          if (isAmqp && session.program !== null) continue;
           const title = `${messages} queued${isAmqp ? ' over AMQP' : ''}`;
           if (!session.isWanted(`${title}: ${isKilled ? 'killed' : 'stopped'}`)) continue;
           session.progress(`${title}, run ${run} of ${session.options.runs}`);

@@ -10,7 +10,7 @@ export const ACTIVEMQ_JARS = '/usr/share/activemq/lib/*';
 const SHAPES = `send-1 send-16 fill-16 drain listeners-16 connection-per-send consumer-per-receive request
   request-non-persistent queue-per-request non-persistent topic-to-10 1-MiB`.split(/\s+/);
 
-/** These have their own program, because an earlier commit may refuse them. */
+/** These have their own program. */
 const XA_SHAPES = ['xa-1', 'xa-16'];
 
 export const shapePoints = (session: Session, subject: Subject): Point[] =>

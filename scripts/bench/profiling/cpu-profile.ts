@@ -72,8 +72,6 @@ const PARTS: readonly (readonly [string, string])[] = [
   ['/dist/io/store/', 'state'],
   ['/node_modules/lmdb/', 'state'],
   ['/dist/io/backchannel/', 'backchannel'],
-  // Its name in earlier releases.
-  ['/dist/io/channel/', 'backchannel'],
   ['/node_modules/ws/', 'backchannel'],
   ['/node_modules/msgpackr/', 'backchannel'],
   ['/dist/', 'other'],

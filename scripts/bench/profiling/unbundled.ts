@@ -1,4 +1,4 @@
-/** Gives profiles of bundled code the paths that earlier releases have, whose dist/ mirrors src/. */
+/** Gives a line of bundled code the path of its source file, below /dist, by which profiles group it. */
 import { sourceAt } from '../../../src/io/system/index.ts';
 
 export function unbundled(url: string, line: number): string {
