@@ -10,7 +10,7 @@ import {
   isRoot,
   MIB,
   slowPair,
-  useOlderRelease,
+  useLastRelease,
   watchStates,
 } from '../support/processes/slow-pair.ts';
 
@@ -86,26 +86,18 @@ describe.runIf(isRoot)('a bad line', () => {
     },
   );
 
-  test.for(SERVERS)('a pair whose %s runs 0.4.0 carries what that release can', async (older, { skip }) => {
-    const { pair } = await slowPair({ mbits: 20, sets: ['mqtt.packetSizeMax=16 MiB'] });
-    if (!(await useOlderRelease(pair, older))) skip();
-    const backlog = await Backlog.start(pair, 'full');
-    await backlog.add(48, MIB / 16);
-    const syncMs = await backlog.synchronise(1_500);
-    const expectSteady = watchStates(pair);
-    console.log(`Synchronisation: ${syncMs} ms. Message: ${await backlog.add(1, 3 * MIB)} ms.`);
-    expectSteady();
-    await backlog.expectAfterFailover();
-  });
-
-  test('a standby of 0.4.0 that never receives a large message does not stop the clients', async ({
-    skip,
-  }) => {
-    const { pair } = await slowPair({ mbits: 20, sets: ['mqtt.packetSizeMax=16 MiB'] });
-    if (!(await useOlderRelease(pair, 'secondary'))) skip();
-    const backlog = await Backlog.start(pair);
-    await backlog.add(1, 15 * MIB);
-    await backlog.small.finish();
-    expect(pair.server('secondary').states().join()).not.toMatch(/ACTIVE|STANDALONE/);
-  });
+  test.for(SERVERS)(
+    'a pair whose %s runs the last release carries a large message',
+    async (older, { skip }) => {
+      const { pair } = await slowPair({ mbits: 20, sets: ['mqtt.packetSizeMax=16 MiB'] });
+      if (!(await useLastRelease(pair, older))) skip();
+      const backlog = await Backlog.start(pair, 'full');
+      await backlog.add(48, MIB / 16);
+      const syncMs = await backlog.synchronise(1_500);
+      const expectSteady = watchStates(pair);
+      console.log(`Synchronisation: ${syncMs} ms. Message: ${await backlog.add(1, 3 * MIB)} ms.`);
+      expectSteady();
+      await backlog.expectAfterFailover();
+    },
+  );
 });

@@ -10,7 +10,7 @@ import {
   examine,
   isRoot,
   slowPair,
-  useOlderRelease,
+  useLastRelease,
   watchStates,
 } from '../support/processes/slow-pair.ts';
 import { Traffic } from '../support/processes/traffic.ts';
@@ -79,16 +79,11 @@ describe.runIf(isRoot)('doctor', () => {
     }
   });
 
-  test("can't check the line to an older release, connected or not", async ({ skip }) => {
-    const { pair, line } = await slowPair({});
-    if (!(await useOlderRelease(pair, 'secondary'))) skip();
+  test('measures the line to the last release, and from it', async ({ skip }) => {
+    const { pair, line } = await slowPair({ mbits: 20 });
+    if (!(await useLastRelease(pair, 'secondary'))) skip();
     await pair.startBoth();
-    const unchecked = { gravity: 'think', text: expect.stringMatching(/^Could not check.*older release/) };
-    expect((await examine(line, 'primary')).finding).toMatchObject(unchecked);
-    await line.set({ packetMax: { primary: 576, secondary: 576 } });
-    await line.reset();
-    await pair.waitForState('primary', 'STANDALONE');
-    expect((await examine(line, 'primary')).finding).toMatchObject(unchecked);
+    for (const on of SERVERS) expect((await examine(line, on)).finding?.text).toMatch(/\d Mbit/);
     expect(pair.transcript()).not.toContain('LS_CHANNEL_STRANGER');
   });
 });

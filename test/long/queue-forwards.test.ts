@@ -1,5 +1,5 @@
 /**
- * A queue of one real pair is forwarded to another, through faults, beside release 0.4.0, and after a restore.
+ * A queue of one real pair is forwarded to another, through faults, beside the last release, and after a restore.
  *
  * @module-tag long
  */
@@ -7,18 +7,17 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import {
   BranchAndOffice,
   FAULTS,
-  FORWARD,
   ONCE_IN_ORDER,
   waitForLength,
   withAnswersLost,
 } from '../system/forwarding/branch-and-office.ts';
-import { kill, SERVERS, switchOver, waitForStatus } from '../system/forwarding/operations.ts';
+import { kill, SERVERS } from '../system/forwarding/operations.ts';
 
-const released = await releasedProgram(RELEASE_0_4);
+const released = await releasedProgram(LAST_RELEASE);
 const AT_LEAST_ONCE = { reordered: 0, changed: [] };
 
 test('100,000 orders arrive once, in order and unchanged, while both pairs fail over and the line is cut', async () => {
@@ -29,37 +28,19 @@ test('100,000 orders arrive once, in order and unchanged, while both pairs fail 
   await sites.expectOrders(ONCE_IN_ORDER);
 });
 
-test.runIf(released)('a pair of 0.4.0 gets every order', async () => {
+test.runIf(released)('a pair of the last release gets every order once', async () => {
   const sites = await BranchAndOffice.start({ office: { primary: released, secondary: released } });
   for (const fault of [withAnswersLost(FAULTS.bothKilled), FAULTS.officeKilled])
     await sites.sendDuring(3_000, fault);
-  await sites.expectOrders(AT_LEAST_ONCE);
-});
-
-test.runIf(released)('a pair in which 0.4.0 and this release take turns gets every order', async () => {
-  const sites = await BranchAndOffice.start({ office: { secondary: released } });
-  for (let left = 3; left > 0; left -= 1) await sites.sendDuring(3_000, withAnswersLost(FAULTS.officeKilled));
-  await sites.expectOrders(AT_LEAST_ONCE);
+  await sites.expectOrders(ONCE_IN_ORDER);
 });
 
 test.runIf(released)(
-  'beside 0.4.0 a forward takes nothing from its queue, and after the upgrade everything',
+  'a pair in which the last release and this one take turns gets every order once',
   async () => {
-    const sites = await BranchAndOffice.start({ branch: { secondary: released } });
-    const { pair } = sites.branch;
-    if ((await pair.waitUntilProtected()).active === 'primary') await switchOver(pair);
-    await sites.send(500);
-    await switchOver(pair);
-    await sites.send(500);
-    const status = await waitForStatus(
-      pair,
-      FORWARD,
-      ({ isConnected, why }) => isConnected === true && why.includes('0.5.0'),
-    );
-    expect(status).toMatchObject({ waiting: 1_000, sent: 0 });
-    await kill(pair, 'secondary');
-    pair.hosts.secondary = pair.hosts.primary;
-    pair.start('secondary');
+    const sites = await BranchAndOffice.start({ office: { secondary: released } });
+    for (let left = 3; left > 0; left -= 1)
+      await sites.sendDuring(3_000, withAnswersLost(FAULTS.officeKilled));
     await sites.expectOrders(ONCE_IN_ORDER);
   },
 );

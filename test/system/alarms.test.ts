@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
 import { mailServer, type MailServer } from '../support/servers/mail-server.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { FIRST, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 /** Without DOWN, which is true if a busy machine needs a second for a start or a takeover. */
@@ -206,16 +206,14 @@ test('what is owed is seen by no client, whatever it subscribes to', async () =>
 });
 
 test(
-  'a server of the first release keeps what is owed, and goes on; it tells nobody itself',
+  'the last release sends the e-mail that this one owes, with the same id',
   { tags: ['long'] },
-  async (context) => {
-    const program = await releasedProgram(FIRST);
-    if (program === null) return context.skip();
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
     const mail = await mailServer();
     mail.refuse(true);
-    const pair = await freshPair();
-    pair.serverSettings.primary.push(...settings(mail));
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
+    const pair = await freshPair(settings(mail));
+    pair.hosts.secondary = { ...pair.hosts.secondary, main };
     await pair.startBoth();
     pair.server('secondary').kill('SIGKILL');
     await came(pair, mail.refused, 1);
@@ -225,15 +223,6 @@ test(
     pair.server('primary').kill('SIGKILL');
     await pair.waitForState('secondary', 'STANDALONE');
     mail.refuse(false);
-    pair.start('primary');
-    expect(await pair.waitUntilProtected()).toEqual({ active: 'secondary', passive: 'primary' });
-    expect(await pair.run('trigger mute unprotected 1h --on', 'primary')).toMatchObject({
-      code: 5,
-      output: expect.stringContaining('LS_ADMIN_OLD') as string,
-    });
-    expect((await pair.run('trigger list --on', 'primary')).output).toMatch(/waiting since .*451/s);
-    expect(mail.mails).toEqual([]);
-    expect((await pair.run('switchover', 'primary')).code).toBe(0);
     await came(pair, mail.mails, 1);
     expect(mail.mails[0]?.messageId).toBe(mail.refused[0]);
   },

@@ -11,7 +11,7 @@ import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { checkDelivery, connect, connected, Publisher, Subscriber } from '../support/clients/mqtt-js.ts';
 import { forms } from '../support/forms.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { HttpReceiver } from './forwarding/http-receiver.ts';
 import { writeFullProfiles } from '../support/shipped-profiles.ts';
@@ -216,21 +216,19 @@ for (const { count, tags } of forms(50, 1_000))
   );
 
 test(
-  'beside release 0.3.0, apply changes only keys that may differ, and says what to do',
+  'beside the last release, apply changes both servers, from either one',
   { tags: ['long'] },
   async ({ skip }) => {
-    const older = (await releasedProgram(RELEASE_0_3)) ?? skip();
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
     const site = await Site.create();
     const { pair } = site;
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: older, environment: {} };
+    pair.hosts.secondary = { ...pair.hosts.secondary, main };
     await pair.startBoth();
-    await site.edit('primary', { level: 'warn', queues: { work: {} } });
-    expect(await site.run('apply', 'primary', '--yes')).toMatchObject({
-      code: 5,
-      output: expect.stringMatching(/must get queues too.*Upgrade it.*LS_APPLY_OLD/) as unknown,
-    });
-    await site.edit('primary', { level: 'warn' });
-    expect(await site.apply('primary')).toMatch(/log.level: info → warn[^]*takes no part[^]*Applied/);
+    for (const name of SERVERS) {
+      await site.edit(name, { queues: { [`of-${name}`]: {} } });
+      await site.apply(name);
+      expect(await readFile(site.file(otherServer(name)), 'utf8')).toContain(`of-${name}`);
+    }
     await site.agree();
   },
 );

@@ -12,7 +12,6 @@ import { isolatedNetwork, type Machine } from '../support/machines/network-names
 import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
-import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
@@ -57,28 +56,6 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
   // On a busy machine, the test pair has longer timeouts, which change the number.
   await page.getByRole('term').getByText('power cut').waitFor();
 });
-
-test(
-  'an active server of release 0.3.0 does not silently ignore the filter',
-  { tags: ['long'] },
-  async ({ skip }) => {
-    const older = (await releasedProgram(RELEASE_0_3)) ?? skip();
-    const pair = await freshPair();
-    pair.hosts.primary = { ...pair.hosts.primary, main: older };
-    await pair.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
-    await pair.startBoth(['secondary']);
-    await connect(pair, 'primary', 'press-1', 60);
-    const { code, output } = await pair.run('clients list', 'secondary', ['--slow-failover']);
-    expect(output).toMatch(/the active server runs an older release.*LS_ADMIN_OLD/s);
-    expect(code).not.toBe(0);
-    expect((await pair.run('doctor --json --on', 'secondary')).output).toContain("Can't determine how long");
-    const page = await signedIn(pair, 'secondary');
-    await page.getByRole('link', { name: 'Clients', exact: true }).click();
-    await page.getByRole('link', { name: 'press-1' }).waitFor();
-    await page.getByRole('combobox', { name: 'Filter' }).selectOption('slow after a power cut');
-    await page.getByText("can't find these clients").waitFor();
-  },
-);
 
 /** Each argument is `<client ID of four letters>@<host>@<port>`. Port 1884 gets a PROXY header. */
 const CLIENTS = `for (const [id, host, port] of process.argv.slice(1).map((word) => word.split('@')))

@@ -11,7 +11,6 @@ import { decodeMark } from '../../src/core/pair/index.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
-import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
 
 async function client(pair: PairUnderTest, clientId: string): Promise<MqttClient> {
   const one = connect(pair, { clientId, clean: false });
@@ -166,26 +165,17 @@ test('a backup is taken from the server that stands by; both servers begin again
   expect(await value).toBe('good');
 });
 
-test(
-  'release 0.4.0 restores a backup with profiles; a restore that the other server undoes is logged',
-  { tags: ['long'] },
-  async ({ skip }) => {
-    const released = (await releasedProgram(RELEASE_0_4)) ?? skip();
-    const { pair, active, passive } = await protectedPair();
-    const file = `${pair.home}/pair.backup`;
-    expect((await pair.run('backup --on', active, ['--output', file, '--with-profiles'])).code).toBe(0);
-    for (const name of [passive, active]) {
-      pair.server(name).kill('SIGTERM');
-      await pair.server(name).ended;
-    }
-    const current = pair.hosts[passive];
-    for (const main of [released, current.main]) {
-      pair.hosts[passive] = { ...current, main };
-      const restored = await pair.run('restore', passive, [file, '--replace']);
-      expect(restored, restored.output).toMatchObject({ code: 0 });
-    }
-    await pair.startBoth();
-    await pair.server(passive).line(/LS_RESTORE_UNDONE/);
-    expect(await pair.status(passive)).not.toHaveProperty('restoredBackupAt');
-  },
-);
+test('a restore that the other server undoes is logged', { tags: ['long'] }, async () => {
+  const { pair, active, passive } = await protectedPair();
+  const file = `${pair.home}/pair.backup`;
+  expect((await pair.run('backup --on', active, ['--output', file, '--with-profiles'])).code).toBe(0);
+  for (const name of [passive, active]) {
+    pair.server(name).kill('SIGTERM');
+    await pair.server(name).ended;
+  }
+  const restored = await pair.run('restore', passive, [file, '--replace']);
+  expect(restored, restored.output).toMatchObject({ code: 0 });
+  await pair.startBoth();
+  await pair.server(passive).line(/LS_RESTORE_UNDONE/);
+  expect(await pair.status(passive)).not.toHaveProperty('restoredBackupAt');
+});

@@ -26,9 +26,6 @@ function seedsUpTo(count: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, n) => first + n);
 }
 
-/** No release has XA yet. */
-const xaSeedsUpTo = (count: number): number[] => (RELEASE === undefined ? seedsUpTo(count) : []);
-
 /** `main`: the program of a release; null for this checkout. */
 async function newPair(main: string | null) {
   const sets = [...(await newPairSettings(main)), 'autoQueues.countMax=20000'];
@@ -137,12 +134,12 @@ test('programs observe the same as with ActiveMQ and the last release, and keep 
   const programs = await compareAll(setting, release, 'openwire', seedsUpTo(20));
   const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(20));
   await release?.pair.end();
-  const xa = await compareAll(setting, null, 'xa', xaSeedsUpTo(8));
+  const xa = await compareAll(setting, null, 'xa', seedsUpTo(8));
   expectNone([
     ...programs.failures,
     ...conversations.failures,
     ...xa.failures,
-    ...(await runWithFaults(setting, seedsUpTo(18), xaSeedsUpTo(12))),
+    ...(await runWithFaults(setting, seedsUpTo(18), seedsUpTo(12))),
   ]);
 });
 
@@ -167,9 +164,9 @@ test('300 programs keep the rules through a cut, a switchover or a kill', { tags
 });
 
 test('60 XA programs observe the same as with ActiveMQ', { tags: ['long'] }, async () => {
-  expectNone((await compareAll(await start(), null, 'xa', xaSeedsUpTo(60))).failures);
+  expectNone((await compareAll(await start(), null, 'xa', seedsUpTo(60))).failures);
 });
 
 test('120 XA programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
-  expectNone(await runWithFaults(await start(), [], xaSeedsUpTo(120)));
+  expectNone(await runWithFaults(await start(), [], seedsUpTo(120)));
 });

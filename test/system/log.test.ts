@@ -7,7 +7,7 @@ import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { AvailabilityReport } from '../../src/cli/status/report-page.ts';
-import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 test('both servers tell what has happened in its order, each still after it has died, and an order with its reason', async () => {
@@ -96,11 +96,11 @@ test('the commands and the report outlive both machines, one after the other', a
 });
 
 test(
-  'beside release 0.4.0, a lost server counts as active for as long as it was seen',
+  'beside the last release, a lost server counts as active for as long as it was seen',
   { tags: ['long'] },
   async ({ skip }) => {
     const pair = await freshPair();
-    pair.hosts.primary = { ...pair.hosts.primary, main: (await releasedProgram(RELEASE_0_4)) ?? skip() };
+    pair.hosts.primary = { ...pair.hosts.primary, main: (await releasedProgram(LAST_RELEASE)) ?? skip() };
     await pair.startBoth();
     for (const to of ['secondary', 'primary']) {
       expect((await pair.run('switchover', 'secondary', ['--to', to])).code).toBe(0);

@@ -5,12 +5,12 @@
  *
  * @module-tag integration
  */
-import { chmod, mkdir, readdir, rm } from 'node:fs/promises';
+import { chmod, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { NpmProject, waitUntilUp, packed } from '../support/processes/npm-project.ts';
-import { FIRST, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 
 let today = '';
 
@@ -58,21 +58,22 @@ test.runIf(process.getuid?.() === 0)(
 );
 
 test(
-  'an upgrade from the first release, which kept its stores inside the program, leaves every message',
+  'an upgrade leaves every message of stores that are inside the program',
   { tags: ['long'] },
-  async (context) => {
-    const program = await releasedProgram(FIRST);
-    if (program === null) return context.skip();
+  async ({ skip }) => {
+    const program = (await releasedProgram(LAST_RELEASE)) ?? skip();
     const released = join(dirname(program), '../..');
-    const first = await packed(released);
-    onTestFinished(() => rm(dirname(first), { recursive: true }));
+    const last = await packed(released);
+    onTestFinished(() => rm(dirname(last), { recursive: true }));
     const folder = await NpmProject.create(released);
-    await folder.install(first);
+    await folder.install(last);
     const before = folder.pair();
     await waitUntilUp(before);
     await folder.publish('one');
     before.kill('SIGTERM');
     await before.ended;
+    // The first release kept them there.
+    await rename(join(folder.path, 'state/lockstep'), join(folder.path, 'node_modules/lockstep-mq/run'));
     await folder.install(today);
     await waitUntilUp(folder.pair());
     await folder.expectDelivery('one');

@@ -7,7 +7,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { FIRST, releasedProgram, RELEASES } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => void }>;
@@ -15,7 +15,6 @@ type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => v
 /** `main`: the program of the primary, which is the server that dies; null for this checkout. */
 async function primaryDies(main: string | null): Promise<Death> {
   const pair = await freshPair();
-  pair.serverSettings.secondary.push('log.level=debug');
   if (main !== null) pair.hosts.primary = { ...pair.hosts.primary, main };
   const { active } = await pair.startBoth();
   if (active !== 'primary') await pair.run('switchover', active);
@@ -59,28 +58,8 @@ async function relieves(main: string | null): Promise<void> {
 test('the standby takes over from a dead machine with this release under its relief file', () =>
   relieves(null));
 
-for (const [release, commit] of RELEASES.slice(1))
-  test(
-    `the standby takes over from a dead machine with release ${release} under its relief file`,
-    { tags: ['long'] },
-    async ({ skip }) => relieves((await releasedProgram(commit)) ?? skip()),
-  );
-
 test(
-  'the standby waits for the lock of a dead machine with release 0.1.0',
+  'the standby takes over from a dead machine with the last release under its relief file',
   { tags: ['long'] },
-  async ({ skip }) => {
-    const first = (await releasedProgram(FIRST)) ?? skip();
-    const { pair, traffic, freeLock } = await primaryDies(first);
-    await pair.server('secondary').line(/Primary Server is DEAD/);
-    // Rule Relief would allow the second attempt.
-    const refusals = (): number =>
-      pair.server('secondary').lines.filter((line) => /lockRefused/.test(line)).length;
-    await pair.until('three attempts', async () => (refusals() >= 3 ? true : null));
-    expect(await pair.until('a state', () => pair.state('secondary'))).toBe('PASSIVE');
-    freeLock();
-    await pair.waitForState('secondary', 'STANDALONE');
-    await traffic.waitForAcks();
-    await traffic.expectNothingLost();
-  },
+  async ({ skip }) => relieves((await releasedProgram(LAST_RELEASE)) ?? skip()),
 );

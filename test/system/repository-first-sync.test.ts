@@ -14,7 +14,7 @@ import {
   pairWithRepository,
   save,
 } from '../support/processes/repository-pair.ts';
-import { RELEASE_0_2, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 
 test('where both servers have other files nothing is copied until somebody says which count; the others are set aside', async () => {
   const pair = await pairWithRepository();
@@ -48,27 +48,23 @@ test('where both servers have other files nothing is copied until somebody says 
   );
 });
 
-test(
-  'with a server of release 0.2.0 files go both ways, also where only one of the two knows of folders',
-  { tags: ['long'] },
-  async ({ skip }) => {
-    const previous = (await releasedProgram(RELEASE_0_2)) ?? skip();
-    const pair = await pairWithRepository();
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous };
-    await save(pair, 'primary', 'secrets/key', 'one');
-    await chmod(join(directoryOf(pair, 'primary'), 'secrets'), 0o700);
-    const { active } = await pair.startBoth();
-    expect(active).toBe('primary');
-    await waitForContents(pair, 'secondary', { 'secrets/key': 'one' });
-    expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    await pair.waitUntilProtected();
-    await save(pair, 'secondary', 'other/key', 'two');
-    await waitForContents(pair, 'primary', { 'other/key': 'two', 'secrets/key': 'one' });
-    expect((await stat(join(directoryOf(pair, 'primary'), 'secrets'))).mode & 0o777).toBe(0o700);
-    expect((await pair.run('switchover', 'secondary')).code).toBe(0);
-    await pair.waitUntilProtected();
-    await save(pair, 'primary', 'secrets/key', 'three');
-    await waitForContents(pair, 'secondary', { 'other/key': 'two', 'secrets/key': 'three' });
-    expect(await pair.run('repository sync', 'primary', ['scripts'])).toMatchObject({ code: 0 });
-  },
-);
+test('beside the last release, files go both ways', { tags: ['long'] }, async ({ skip }) => {
+  const previous = (await releasedProgram(LAST_RELEASE)) ?? skip();
+  const pair = await pairWithRepository();
+  pair.hosts.secondary = { ...pair.hosts.secondary, main: previous };
+  await save(pair, 'primary', 'secrets/key', 'one');
+  await chmod(join(directoryOf(pair, 'primary'), 'secrets'), 0o700);
+  const { active } = await pair.startBoth();
+  expect(active).toBe('primary');
+  await waitForContents(pair, 'secondary', { 'secrets/key': 'one' });
+  expect((await pair.run('switchover', 'primary')).code).toBe(0);
+  await pair.waitUntilProtected();
+  await save(pair, 'secondary', 'other/key', 'two');
+  await waitForContents(pair, 'primary', { 'other/key': 'two', 'secrets/key': 'one' });
+  expect((await stat(join(directoryOf(pair, 'primary'), 'secrets'))).mode & 0o777).toBe(0o700);
+  expect((await pair.run('switchover', 'secondary')).code).toBe(0);
+  await pair.waitUntilProtected();
+  await save(pair, 'primary', 'secrets/key', 'three');
+  await waitForContents(pair, 'secondary', { 'other/key': 'two', 'secrets/key': 'three' });
+  expect(await pair.run('repository sync', 'primary', ['scripts'])).toMatchObject({ code: 0 });
+});

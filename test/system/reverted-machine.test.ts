@@ -11,8 +11,8 @@ import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { findSetAside } from '../../src/rescue/index.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { RELEASE_0_4, releasedProgram } from '../support/processes/releases.ts';
-import { protectedPair } from '../support/processes/traffic.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const SOON = { timeout: 30_000 };
 const TRIGGER = ['triggers.missing.on=salvage', 'triggers.missing.message.topic=t/alert'];
@@ -31,17 +31,19 @@ async function kill(pair: PairUnderTest, names: readonly ServerName[]): Promise<
   for (const name of names) await pair.server(name).ended;
 }
 
-/** Both servers fail after `work`, which the mark misses. One is reverted and becomes active. */
+/** Both servers fail after `work`, which the mark misses. One is reverted and becomes active. `program`: that of the primary. */
 async function revertedPair(
   role: 'active' | 'passive',
   work: (client: MqttClient, n: string) => Promise<unknown>,
   program?: string,
 ) {
-  const { pair, [role]: reverted } = await protectedPair([
+  const pair = await freshPair([
     ...(program === undefined ? TRIGGER : []),
     'timing.peerTimeout=5000',
     'timing.ackTimeout=6000',
   ]);
+  if (program !== undefined) pair.hosts.primary = { ...pair.hosts.primary, main: program };
+  const { [role]: reverted } = await pair.startBoth();
   const meter = await client(pair, 'meter');
   const [mark, store] = [await readFile(pair.lockFile), pair.storePath(reverted)];
   pair.server(reverted).kill('SIGSTOP');
@@ -53,7 +55,6 @@ async function revertedPair(
   await rm(store, { recursive: true });
   await rename(`${store}.snapshot`, store);
   await writeFile(pair.lockFile, mark);
-  if (program !== undefined) pair.hosts[reverted] = { ...pair.hosts[reverted], main: program };
   pair.start(reverted);
   await pair.waitForState(reverted, 'STANDALONE');
   const got: string[] = [];
@@ -111,14 +112,15 @@ test(
 );
 
 test(
-  'the standby reports and sends the messages if release 0.4.0 is active',
+  'the standby reports and sends the messages if the last release is active',
   { tags: ['long'] },
   async ({ skip }) => {
     const { pair, intact, got } = await revertedPair(
       'active',
       publish,
-      (await releasedProgram(RELEASE_0_4)) ?? skip(),
+      (await releasedProgram(LAST_RELEASE)) ?? skip(),
     );
+    expect(intact).toBe('secondary');
     await reportsOf(pair, intact).toHaveLength(1);
     expect(await pair.run('salvage send', intact, ['1', '--yes'])).toMatchObject({ code: 0 });
     await reportsOf(pair, intact).toEqual([]);

@@ -11,7 +11,7 @@ import { connect, connected } from '../support/clients/mqtt-js.ts';
 import { TIMING_MS } from '../support/processes/pair.ts';
 import { TestService, overlaps } from '../support/processes/test-service.ts';
 import { isolatedNetwork } from '../support/machines/network-namespace.ts';
-import { FIRST, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 test('a checker of overlaps sees one', () => {
@@ -216,28 +216,23 @@ test(
 );
 
 test(
-  'beside a server of the first release services run on the newer one alone, and its loss does not interrupt them',
+  'a service moves to the last release and back, and is never on both servers',
   { tags: ['long'] },
-  async (context) => {
-    const program = await releasedProgram(FIRST);
-    if (program === null) return context.skip();
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
     const pair = await freshPair();
     const diary = await TestService.open(pair);
-    pair.serverSettings.primary.push(`services={ report: { command: [${diary.program}, ${diary.file}] } }`);
-    pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
-    await pair.startBoth();
-    const { token } = await diary.waitForStart('primary');
-    pair.server('secondary').kill('SIGKILL');
-    await pair.waitForState('primary', 'STANDALONE');
-    pair.start('secondary');
-    await pair.waitUntilProtected();
-    expect(await diary.runs()).toHaveLength(1);
-
-    expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    await diary.waitForSilence('primary', token);
-    await pair.waitUntilProtected();
-    expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    expect((await diary.waitForStart('primary', token)).token).toBeGreaterThan(token);
+    for (const server of ['primary', 'secondary'] as const)
+      pair.serverSettings[server].push(`services={ report: { command: [${diary.program}, ${diary.file}] } }`);
+    pair.hosts.secondary = { ...pair.hosts.secondary, main };
+    const { active, passive } = await pair.startBoth();
+    let { token } = await diary.waitForStart(active);
+    for (const next of [passive, active]) {
+      expect((await pair.run('switchover', 'primary')).code).toBe(0);
+      ({ token } = await diary.waitForStart(next, token));
+      await pair.waitUntilProtected();
+    }
+    expect(overlaps(await diary.runs())).toEqual([]);
   },
 );
 

@@ -267,20 +267,22 @@ testRows(
   },
 );
 
-test('the last release counts as able', { tags: ['long'] }, async ({ skip }) => {
-  const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
-  const [site, settings] = await tlsSite();
-  site.pair.hosts.secondary = { ...site.pair.hosts.secondary, main };
-  await site.start(settings);
-  distrust('devices.crt')(site);
-  await site.reload('secondary');
-  // By the time that this is found, the servers have long compared their listeners.
-  writeFileSync(site.file('staff.crt'), site.stranger.certificate);
-  await site.expectProblem(/Certificate on the primary/, 'a changed file');
-  await site.expectOnly(/Certificate on the primary/);
-  expect(await site.switchover()).toMatchObject({ kind: 'done' });
-  await site.expectClient('mqtts');
-});
+test(
+  'a standby of the last release compares its listeners with these',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+    const [site, settings] = await tlsSite();
+    site.pair.hosts.secondary = { ...site.pair.hosts.secondary, main };
+    await site.start(settings);
+    distrust('devices.crt')(site);
+    await site.reload('secondary');
+    await expect
+      .poll(async () => (await site.pair.status('primary'))?.peerLacks, { timeout: 30_000 })
+      .toHaveLength(1);
+    expect(await site.switchover()).toMatchObject({ kind: 'refused' });
+  },
+);
 
 const restartWith = (set: string) => (site: Site) =>
   site.restartStandby(() => site.pair.serverSettings.secondary.push(set));

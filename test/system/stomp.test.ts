@@ -11,7 +11,6 @@ import { projectDirectory } from '../../src/profile/index.ts';
 import { openChromium } from '../support/browser/chromium.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
-import { RELEASE_0_6, RELEASE_0_7, releasedProgram } from '../support/processes/releases.ts';
 import { StompSocket } from '../support/processes/stomp-socket.ts';
 
 const NOTES = Array.from({ length: 600 }, (_, n) => `größe ${n}`);
@@ -48,43 +47,6 @@ test('no message with a receipt is lost in a kill -9, and those without one are 
   await send(NOTES.slice(500));
   for (const word of ['stored', 'received']) await expect.poll(() => counts(word)).toEqual([600, 600]);
 });
-
-test.for([
-  ['0.6.0', RELEASE_0_6, ['billing']],
-  ['0.7.0', RELEASE_0_7, ['billing']],
-  ['0.7.0, joined by its id,', RELEASE_0_7, [null, 'billing']],
-] as const)(
-  'a subscription of %s keeps its subscriber and its backlog, and another name gets its own',
-  async ([, release, names], { skip }) => {
-    const main = (await releasedProgram(release)) ?? skip();
-    const { pair, active, portsOf } = await listeningPair(['stomp'], [], main);
-    // The socket waits for a byte after each frame, which with 0.6.0 is a heart-beat.
-    const login = { 'accept-version': '1.2', 'heart-beat': '0,500' };
-    const connect = (to: ServerName) => StompSocket.connect(portsOf('stomp')[SERVERS.indexOf(to)], login);
-    const topic = { destination: '/topic/orders' };
-    const subscribe = async (to: ServerName, name: string | null): Promise<StompSocket> => {
-      const client = await connect(to);
-      const durable = { id: 'sub-0', durable: 'true', 'auto-delete': 'false' };
-      const named = name === null ? {} : { 'x-queue-name': name };
-      expect(await client.ask('SUBSCRIBE', { ...topic, ...durable, ...named })).toBe(true);
-      return client;
-    };
-    for (const name of names) await (await subscribe(active, name)).ask('UNSUBSCRIBE', { id: 'sub-0' });
-    await (await connect(active)).ask('SEND', topic, 'backlog');
-    await pair.end();
-    for (const name of SERVERS)
-      pair.hosts[name] = { ...pair.hosts[name], main: join(projectDirectory, 'dist/cli/main.js') };
-
-    const { active: upgraded } = await pair.startBoth();
-    const [billing, audit] = [await subscribe(upgraded, 'billing'), await subscribe(upgraded, 'audit')];
-    for (const body of ['a', 'b']) await audit.ask('SEND', topic, body);
-    for (const client of [billing, audit]) await client.until(({ body }) => body === 'b');
-    expect([billing, audit].map(({ frames }) => frames.flatMap(({ body }) => body || []))).toEqual([
-      ['backlog', 'a', 'b'],
-      ['a', 'b'],
-    ]);
-  },
-);
 
 const INTERPRETERS = { php: 'php', rb: 'ruby', pl: 'perl', py: '/usr/bin/python3' };
 

@@ -9,7 +9,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import { closeBrowser, signedIn } from '../support/browser/pages.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
-import { RELEASE_0_2, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
@@ -128,8 +128,8 @@ test(
   },
 );
 
-test('each page works beside a standby of the previous release', { tags: ['long'] }, async ({ skip }) => {
-  const previous = (await releasedProgram(RELEASE_0_2)) ?? skip();
+test('each page works beside a standby of the last release', { tags: ['long'] }, async ({ skip }) => {
+  const previous = (await releasedProgram(LAST_RELEASE)) ?? skip();
   const pair = await freshPair();
   pair.hosts.secondary = { ...pair.hosts.secondary, main: previous };
   await pair.startBoth();
@@ -142,7 +142,6 @@ test('each page works beside a standby of the previous release', { tags: ['long'
     Services: 'The profile names no services',
     Alerts: 'The profile names no triggers',
     History: 'The secondary has started',
-    Settings: "The settings of the secondary can't be shown.",
     Access: 'There are no users.',
   })) {
     await open(page, name);

@@ -5,10 +5,7 @@
  */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { otherServer, SERVERS } from '../../src/base/index.ts';
 import { XaClient, xidOf } from '../support/clients/xa-client.ts';
-import { listeningPair } from '../support/processes/listening-pair.ts';
-import { RELEASE_0_7, releasedProgram } from '../support/processes/releases.ts';
 import { Site } from './limits/site.ts';
 
 const [X, Y] = [xidOf('shop-1\u0000\u001b first'), xidOf('shop-1 second')];
@@ -78,46 +75,4 @@ test('a restore brings back a branch that was committed: force-active lists it, 
   await manager.prepare(Y, { sends: [['replies', 'new']] });
   for (const xid of [X, Y]) expect(await manager.ask(xid, 'rollback')).toBe('ok');
   expect([await site.lengthOf('replies'), await site.lengthOf('DLQ.replies')]).toEqual([0, 1]);
-});
-
-test('a pair with 0.7.0 refuses to prepare and can go back, until its stores are upgraded', async ({
-  skip,
-}) => {
-  const old = (await releasedProgram(RELEASE_0_7)) ?? skip();
-  const { pair, active, passive, portsOf } = await listeningPair(['openwire'], [], old);
-  const current = join(import.meta.dirname, '../../dist/cli/main.js');
-  const install = async (name: typeof active, main: string): Promise<void> => {
-    pair.server(name).kill('SIGTERM');
-    await pair.server(name).ended;
-    pair.hosts[name] = { ...pair.hosts[name], main };
-    pair.start(name);
-  };
-  const upgrade = () => pair.run('store upgrade --on', passive, ['--yes']);
-  expect((await pair.run('store upgrade --on', active, ['--yes'])).code).toBe(0);
-  await install(passive, current);
-  await pair.waitUntilProtected();
-  await install(active, old);
-  expect((await pair.waitUntilProtected()).active).toBe(passive);
-
-  const client = await XaClient.real(portsOf('openwire')[SERVERS.indexOf(passive)]);
-  expect([await client.prepare(X, { sends: [['replies', 'a']] }), client.error]).toEqual([
-    104,
-    expect.stringContaining('lockstep store upgrade'),
-  ]);
-  await client.work(Y, { sends: [['replies', 'b']] });
-  expect([await client.ask(Y, 'commit'), await client.recover()]).toEqual(['ok', []]);
-  expect((await upgrade()).output).toContain('LS_QUEUE_RELEASES');
-  await install(passive, old);
-  await pair.waitUntilProtected();
-
-  for (const name of [passive, active]) {
-    await install(name, current);
-    await pair.waitUntilProtected();
-  }
-  expect((await upgrade()).code).toBe(0);
-  const serving = (await pair.waitUntilProtected()).active;
-  const upgraded = await XaClient.real(portsOf('openwire')[SERVERS.indexOf(serving)]);
-  expect(await upgraded.prepare(X, { sends: [['replies', 'a']] })).toBe('ok');
-  await install(otherServer(serving), old);
-  await pair.server(otherServer(serving)).line(/LS_STORE_NEWER/);
 });

@@ -116,5 +116,4 @@ export class NpmProject {
   }
 }
 
-/** The first release uses another word. */
-export const waitUntilUp = (pair: ServerUnderTest): Promise<string> => pair.line(/The pair is (up|running)/);
+export const waitUntilUp = (pair: ServerUnderTest): Promise<string> => pair.line(/The pair is running/);

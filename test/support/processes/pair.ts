@@ -4,10 +4,9 @@
  * with a timeout.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
 import type { ServerName } from '../../../src/base/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
@@ -61,9 +60,6 @@ export type HostOptions = Readonly<{
   /** The program. Tests with two releases use another one. */
   main: string;
 }>;
-
-/** Earlier releases have no web console, and refuse its settings. */
-const hasWebConsole = (main: string): boolean => existsSync(join(dirname(main), '..', 'web'));
 
 /** The names of the listeners. By default, only `mqtt` is on. */
 export const LISTENERS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
@@ -229,9 +225,8 @@ export class PairUnderTest {
       ...LISTENERS.map((listener) => `listeners.${listener}.port=${serverSettings[listener]}`),
       `backchannel.port=${serverSettings.backchannel}`,
       `admin.port=${serverSettings.admin}`,
-      ...(hasWebConsole(this.hosts[name].main)
-        ? [`web.port=${serverSettings.web}`, `peer.webPort=${peer.web}`]
-        : []),
+      `web.port=${serverSettings.web}`,
+      `peer.webPort=${peer.web}`,
       `peer.port=${peer.backchannel}`,
       `peer.adminPort=${peer.admin}`,
       `peer.clientPort=${peer.mqtt}`,

@@ -7,8 +7,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { lockedLibraries } from '../../../scripts/build/lock-file.ts';
-import { idOf, manifestIn } from '../../../scripts/build/sbom.ts';
 import { required } from '../../../src/base/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 
@@ -71,8 +69,8 @@ export const journalOf = (commit: string): number =>
 export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
 
 /**
- * Returns the program of that commit, for `node`. Returns null if the commit is not in the history, for
- * example in a shallow clone, and reports that the tests that need it are skipped.
+ * Returns the program of the last release or a later commit, for `node`. Returns null if the commit is not in the
+ * history, for example in a shallow clone, and reports that the tests that need it are skipped.
  */
 export async function releasedProgram(commit: string): Promise<string | null> {
   // Its own dependencies, if it has some, are built for one version of Node.
@@ -98,7 +96,7 @@ export async function releasedProgram(commit: string): Promise<string | null> {
   await run('tar', ['-xf', archive], { cwd: making });
   await rm(archive);
   await needs(making);
-  for (const args of buildOf(making)) await run(process.execPath, args, { cwd: making });
+  await run(process.execPath, ['--import', 'tsx', 'scripts/build/main.ts'], { cwd: making });
   // Another process may have built it meanwhile.
   await rename(making, built).catch(() => rm(making, { recursive: true, force: true }));
   return main;
@@ -114,20 +112,6 @@ export async function newPairSettings(main: string | null): Promise<string[]> {
   return stdout.trim().split('\n');
 }
 
-/** Returns the arguments for Node that build this source tree. */
-function buildOf(directory: string): string[][] {
-  const has = (file: string): boolean => existsSync(join(directory, file));
-  if (!has('tsconfig.build.json')) return [['--import', 'tsx', 'scripts/build/main.ts']];
-  // The code is the same without the type check, which takes most of the time.
-  const quick = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
-  const compile = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', ...quick];
-  // Releases before 0.3.0 have no web console.
-  return has('scripts/build-web.mjs') ? [compile, ['scripts/build-web.mjs']] : [compile];
-}
-
-/** A release needs these neither to build nor to run. */
-const LINTERS = /^(?:eslint|typescript-eslint|prettier)@/;
-
 /**
  * The dependencies of the release. Uses those of this checkout if it has all of them in the same versions.
  */
@@ -135,17 +119,12 @@ async function needs(directory: string): Promise<void> {
   const dependencies = async (of: string): Promise<ReadonlySet<string>> => {
     const read = JSON.parse(await readFile(join(of, 'package.json'), 'utf8')) as Record<string, unknown>;
     const groups = [read['dependencies'], read['optionalDependencies'], read['devDependencies']];
-    // A release names a range where this checkout has the exact version.
-    return new Set(
-      groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@').replace('@^', '@'))),
-    );
+    return new Set(groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@'))));
   };
-  // A release may pin indirect dependencies, which this checkout has only in its lock file.
-  const locked = lockedLibraries(Object.keys(manifestIn(projectDirectory).dependencies)).map(idOf);
-  const ours = new Set([...(await dependencies(projectDirectory)), ...locked]);
-  if ([...(await dependencies(directory))].every((one) => ours.has(one) || LINTERS.test(one)))
+  const ours = await dependencies(projectDirectory);
+  if ([...(await dependencies(directory))].every((one) => ours.has(one)))
     return symlink(join(projectDirectory, 'node_modules'), join(directory, 'node_modules'));
-  // `buildOf` builds it.
+  // The caller builds it.
   await run('npm', ['pkg', 'delete', 'scripts.prepare'], { cwd: directory });
   await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: directory });
 }

@@ -5,7 +5,7 @@ import type { DoctorReport } from '../../../src/core/doctor/index.ts';
 import { checkDelivery, connected, Publisher, Subscriber } from '../clients/mqtt-js.ts';
 import { SlowLine, type LineSettings } from '../machines/slow-line.ts';
 import { filesOfStore, shippedTimeouts, type PairUnderTest } from './pair.ts';
-import { RELEASE_0_4, releasedProgram } from './releases.ts';
+import { LAST_RELEASE, releasedProgram } from './releases.ts';
 import { freshPair } from './traffic.ts';
 
 export const isRoot = process.getuid?.() === 0;
@@ -16,15 +16,13 @@ type SlowPairOptions = LineSettings &
 
 /** The servers are not started. After their first start, the primary is active. */
 export async function slowPair({ timeouts = 'default', sets = [], mtu, ...settings }: SlowPairOptions) {
-  // Older releases don't know that key.
-  const timing = shippedTimeouts(timeouts).filter((set) => !set.includes('ackDelayMax'));
-  const pair = await freshPair([...timing, 'backchannel.dialInterval=250', ...sets]);
+  const pair = await freshPair([...shippedTimeouts(timeouts), 'backchannel.dialInterval=250', ...sets]);
   return { pair, line: await SlowLine.between(pair, settings, mtu) };
 }
 
-/** Returns false if this clone does not have release 0.4.0. */
-export async function useOlderRelease(pair: PairUnderTest, name: ServerName): Promise<boolean> {
-  const main = await releasedProgram(RELEASE_0_4);
+/** Returns false if this clone does not have the last release. */
+export async function useLastRelease(pair: PairUnderTest, name: ServerName): Promise<boolean> {
+  const main = await releasedProgram(LAST_RELEASE);
   if (main !== null) pair.hosts[name] = { ...pair.hosts[name], main };
   return main !== null;
 }
