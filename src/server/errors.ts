@@ -155,6 +155,8 @@ export const accessApiErrors = {
   LS_ACCESS_NO_MEMBER: (name: string, group: string) =>
     `the group ${group} has no local user ${name}; see lockstep group list`,
   LS_ACCESS_NO_RULE: (rule: string) => `this rule does not exist: ${rule}`,
+  LS_ACCESS_LAST_RULE: () =>
+    'this rule was not removed, because it is the last one, and a pair without rules allows everything. To allow that, use lockstep rule remove with --open',
   LS_ACCESS_FULL: (what: string) => `the limit of ${what} is reached`,
   LS_OPERATOR_GUESSED: (name: string, address: string) =>
     `five wrong passwords for the operator ${name}, the last one from ${address}. From now on, this server checks only one per minute`,

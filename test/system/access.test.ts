@@ -12,6 +12,7 @@ import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 const isThere = (program: string): boolean => spawnSync(program, ['--help']).error === undefined;
@@ -176,7 +177,7 @@ test(
       code: 0,
       output: expect.stringMatching(/Warning: .* the wildcards of MQTT.*There is no user Ann/s) as string,
     });
-    expect((await pair.run('rule remove', active, typedWrong)).code).toBe(0);
+    expect((await pair.run('rule remove', active, [...typedWrong, '--open'])).code).toBe(0);
     const known = await pair.run('rule add', active, [...rule, '--client-id', 'c-*']);
     expect(known).toMatchObject({
       code: 0,
@@ -207,7 +208,54 @@ test(
     expect((await pair.run('user list', passive)).output).toBe('ann  (password, SCRAM)');
     expect(await pair.run('rule list', passive)).toEqual(before);
     const last = await pair.run('rule remove', passive, [...rule, '--client-id', 'c-*']);
-    expect(last).toMatchObject({ code: 0, output: expect.stringContaining('No rules are left') as string });
+    expect(last).toMatchObject({ code: 0, output: expect.stringContaining('stays closed') as string });
+  },
+);
+
+test.skipIf(!isInstalled)(
+  `without its last rule a pair stays closed, under the last release too, until an operator opens it${REASON}`,
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+    const pair = await freshPair();
+    pair.hosts.secondary = { ...pair.hosts.secondary, main };
+    await pair.startBoth();
+    const mayRead = async (name: ServerName): Promise<boolean> => {
+      const reader = client(pair, name, 'mosquitto_sub', ['-d', '-E', '-t', 'salaries']);
+      await reader.ended;
+      return reader.lines.some((line) => line.endsWith('Subscribed (mid: 1): 0'));
+    };
+    const takeOverFrom = async (victim: ServerName, other: ServerName): Promise<void> => {
+      pair.server(victim).kill('SIGKILL');
+      await pair.server(victim).ended;
+      await pair.waitForState(other, 'STANDALONE');
+      pair.start(victim);
+      await pair.waitUntilProtected();
+    };
+    if ((await pair.waitUntilProtected()).active !== 'primary') await takeOverFrom('secondary', 'primary');
+    const [rule, closing] = [
+      ['allow', '*', 'subscribe', 'news/#'],
+      ['deny', '*', 'publish', '$SYS'],
+    ];
+    expect(await pair.run('rule add', 'primary', rule)).toMatchObject({ code: 0 });
+    expect(await pair.run('rule remove', 'secondary', rule)).toMatchObject({ code: 0 });
+    expect(await pair.run('rule remove', 'primary', closing)).toMatchObject({
+      code: 5,
+      output: expect.stringContaining('LS_ACCESS_LAST_RULE') as string,
+    });
+    expect(await mayRead('primary')).toBe(false);
+    await takeOverFrom('primary', 'secondary');
+    expect(await mayRead('secondary')).toBe(false);
+    await takeOverFrom('secondary', 'primary');
+    expect(await mayRead('primary')).toBe(false);
+    for (const [active, other] of [
+      ['primary', 'secondary'],
+      ['secondary', 'primary'],
+    ] as const) {
+      expect(await pair.run('rule add', 'primary', closing)).toMatchObject({ code: 0 });
+      expect(await pair.run('rule remove', 'primary', [...closing, '--open'])).toMatchObject({ code: 0 });
+      expect(await mayRead(active)).toBe(true);
+      if (active === 'primary') await takeOverFrom(active, other);
+    }
   },
 );
 

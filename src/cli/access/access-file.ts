@@ -66,7 +66,7 @@ async function addAll(
     (members.length > 0 || rules.some(needsGroupRules)) &&
     (await confirmFormat(servers, 'groupRules', options));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
-    const report = await requestAccessChange(servers, change, { id, isLast: count === total });
+    const report = await requestAccessChange(servers, change, { batch: { id, isLast: count === total } });
     if (report.kind === 'done' && report.warning !== undefined) {
       if ('rule' in change) printRuleWarning(change.rule, report.warning);
       else console.error(`Warning: ${report.warning}. [LS_ACCESS_LITERAL]`);

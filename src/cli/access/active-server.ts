@@ -13,6 +13,8 @@ import {
 } from '../../admin/index.ts';
 import { visibleText, typedTextIssue, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
+import { CLOSING_RULE, ruleArguments } from '../../core/access/index.ts';
+import { platform } from '../../io/platform/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import type { Servers } from '../running-pair.ts';
 import type { ResponseOf, BodyOf, ServerClient, TargetOptions } from '../target-options.ts';
@@ -24,11 +26,11 @@ export type AccessChange = BodyOf<'POST /access'>;
 /** Makes a change and prints the result. Returns true if it was made. */
 export async function changeAccess(
   server: ServerName,
-  options: TargetOptions,
+  options: TargetOptions & Readonly<{ open?: true }>,
   change: AccessChange,
   done: string,
 ): Promise<boolean> {
-  const report = await requestAccessChange(await serversOf(server, options), change);
+  const report = await requestAccessChange(await serversOf(server, options), change, { open: options.open });
   if (report.kind === 'done') {
     console.log(done);
     if (report.warning !== undefined) console.log(`Warning: ${report.warning}. [LS_ACCESS_LITERAL]`);
@@ -37,7 +39,7 @@ export async function changeAccess(
       console.log(
         `These stay, and a new user with this name could read them: ${visibleText(report.stays.join(', '))}.`,
       );
-    warnOfRuleEffect(change, report.rules);
+    warnOfRuleEffect(change, report);
     return true;
   }
   printRefusal(report);
@@ -56,10 +58,12 @@ export type { Servers };
 export function requestAccessChange(
   servers: Servers,
   change: AccessChange,
-  batch: ChangeBatch | null = null,
+  { batch, open }: Readonly<{ batch?: ChangeBatch; open?: true | undefined }> = {},
 ): Promise<ResponseOf<'POST /access'>> {
   refuseSuspiciousNames(change);
-  return sendToActive(servers, (client) => client.post('/access', change, { batch }));
+  return sendToActive(servers, (client) =>
+    client.post('/access', change, { batch: batch ?? null, query: { open: open ? 'yes' : null } }),
+  );
 }
 
 /** Refuses new names that clients would not send in this form. Existing ones can still be changed and removed. */
@@ -184,7 +188,14 @@ function printRemoved(removed: UserRemovalResult): void {
  * Warns if a change affects all clients: the first rule denies everything else, and without rules everything is
  * allowed.
  */
-function warnOfRuleEffect(change: AccessChange, rules: number): void {
+function warnOfRuleEffect(
+  change: AccessChange,
+  { rules, isClosed }: Readonly<{ rules: number; isClosed?: true | undefined }>,
+): void {
+  if (isClosed && (change.type === 'removeRule' || change.type === 'removeUser'))
+    console.log(
+      `The pair stays closed to all clients. To allow everything instead: lockstep rule remove ${platform.quoteArguments(ruleArguments(CLOSING_RULE))} --open`,
+    );
   if (change.type === 'addRule' && rules === 1)
     console.log('This is the only rule, so everything that it does not allow is now denied to all clients.');
   if (change.type === 'removeRule' && rules === 0)

@@ -16,7 +16,7 @@ import { platform } from '../../io/platform/index.ts';
 import { serversOf } from './servers.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
-type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; yes?: boolean }>;
+type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; open?: true; yes?: boolean }>;
 
 export function addRuleCommand(program: Command): void {
   const rule = program
@@ -31,7 +31,10 @@ export function addRuleCommand(program: Command): void {
     'addRule',
   );
   withRuleArguments(
-    serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`'),
+    serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`').option(
+      '--open',
+      'if it is the last rule, leave the pair without rules, which allows everything',
+    ),
     'removeRule',
   );
   serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`')

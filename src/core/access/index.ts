@@ -47,3 +47,4 @@ export {
   type ScryptRecord,
   type User,
 } from './user.ts';
+export { CLOSING_RULE, isClosingRule, ruleRemovalOps } from './rule-removal.ts';

@@ -17,7 +17,10 @@ import {
 } from '../../admin/index.ts';
 import { addToTopN, isQueueFamily, LIMITS, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
 import {
+  CLOSING_RULE,
   credentialIssue,
+  isClosingRule,
+  ruleRemovalOps,
   DIRECTORY_PREFIX,
   userNameIssue,
   ruleIssue,
@@ -176,6 +179,12 @@ type Change = WithHashedPassword<RequestedChange>;
 
 const changed = resultSchema({
   rules: z.number(),
+  isClosed: z
+    .literal(true)
+    .optional()
+    .describe(
+      'The only rule is `deny * publish $SYS`, which replaces the last one. Clients are denied everything.',
+    ),
   warning: z
     .string()
     .optional()
@@ -195,6 +204,7 @@ type Report = z.infer<typeof changed>;
 export const accessChangeEndpoint = endpoint({
   role: 'decide',
   meaning: 'Adds, changes or removes a user, a member of a group, or a rule.',
+  query: { open: '`yes`: removing the last rule leaves the pair without rules, which allows everything' },
   requestSchema: change,
   expectedBody: 'a change of users or rules',
   responseSchema: changed,
@@ -212,9 +222,9 @@ export const accessChangeEndpoint = endpoint({
         },
   removed: (result) => (result.removed?.messages ? userRemovalText(result.removed) : null),
   handle: async (server, body, context) => {
-    const { batch, principal } = context;
+    const { batch, principal, query } = context;
     const stored = asStored(await withHashedPassword(body, context), server);
-    const made = await applyChange(server, stored);
+    const made = await applyChange(server, stored, query.get('open') === 'yes');
     if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
     const warning = made.kind === 'done' ? await warningOf(server, body, stored, batch !== null) : null;
     return warning === null ? made : { ...made, warning };
@@ -260,7 +270,7 @@ function asStored(body: Change, { broker, profile }: ServerContext): Change {
 const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
   type === 'addUser' || type === 'addRule' || type === 'joinGroup';
 
-async function applyChange(server: ServerContext, body: Change): Promise<Report> {
+async function applyChange(server: ServerContext, body: Change, mayOpen: boolean): Promise<Report> {
   const { broker, replication, userRemoval, clock, log } = server;
   const refusal = refusalOf(body, broker.access);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
@@ -288,11 +298,14 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
   if (noMemory !== null) return noMemory;
   const work = async (): Promise<void> => {
     if (body.type === 'addUser') await userRemoval.endOrphanedSessions(body.name);
-    await propose(server, op);
+    await (body.type === 'removeRule' && !mayOpen ? removeRules(server, [body.rule]) : propose(server, op));
   };
   if ((await withCommitTimeout(clock, work())) === 'unconfirmed') return unconfirmedResult();
+  const isClosed = isClosedToAll(broker.access);
+  if (isClosed && body.type === 'removeRule' && isClosingRule(body.rule))
+    return refusedResult('LS_ACCESS_LAST_RULE', accessApiErrors.LS_ACCESS_LAST_RULE());
   log.write({ level: 'info', text: `${doneText(body)}, by an operator` });
-  return { kind: 'done', rules: broker.access.ruleCount };
+  return { kind: 'done', rules: broker.access.ruleCount, ...(isClosed && { isClosed }) };
 }
 
 /**
@@ -301,19 +314,51 @@ async function applyChange(server: ServerContext, body: Change): Promise<Report>
  */
 async function removed(server: ServerContext, name: string, unknown: ApiRefusal | null): Promise<Report> {
   const { broker, userRemoval, clock, log } = server;
-  const ops = unknown === null ? userRemoval.opsFor(name) : [];
+  const rules = unknown === null ? userRemoval.rulesOf(name) : [];
   const work = async (): ReturnType<typeof userRemoval.endSessions> => {
-    await Promise.all(ops.map((op) => propose(server, { type: 'access', change: op })));
+    if (unknown === null) await removeRules(server, rules, [{ type: 'removeUser', name }]);
     return userRemoval.endSessions(name);
   };
   const ended = await withCommitTimeout(clock, work());
   if (ended === 'unconfirmed') return unconfirmedResult();
   if (unknown !== null && ended.sessions === 0) return unknown;
-  const gone = { rules: ops.filter(({ type }) => type === 'removeRule').length, ...ended };
+  const gone = { rules: rules.length, ...ended };
   log.write({ level: 'info', text: `User ${name} was removed (${userRemovalText(gone)}), by an operator` });
   const stays = await userRemoval.leftBehind(name);
-  return { kind: 'done', rules: broker.access.ruleCount, removed: gone, ...(stays.length > 0 && { stays }) };
+  return {
+    kind: 'done',
+    rules: broker.access.ruleCount,
+    removed: gone,
+    ...(isClosedToAll(broker.access) && { isClosed: true }),
+    ...(stays.length > 0 && { stays }),
+  };
 }
+
+/** Number of rules to remove in one entry. */
+const REMOVED_MAX = 1_000;
+
+/**
+ * Decides on the state that each entry will meet, because another operator may be removing the other rules. `last`:
+ * further operations for the last entry.
+ */
+async function removeRules(
+  { broker, replication }: ServerContext,
+  rules: readonly Rule[],
+  last: readonly AccessOp[] = [],
+): Promise<void> {
+  const entries = Math.max(1, Math.ceil(rules.length / REMOVED_MAX));
+  const decide = (n: number): Op[] =>
+    [
+      ...ruleRemovalOps(broker.access, rules.slice(n * REMOVED_MAX, (n + 1) * REMOVED_MAX)),
+      ...(n === entries - 1 ? last : []),
+    ].map((op) => ({ type: 'access', change: op }));
+  const commit = (n: number): Promise<void> =>
+    new Promise((resolve) => replication.pipeline.proposeExclusive(() => decide(n), resolve));
+  await Promise.all(Array.from({ length: entries }, (_, n) => commit(n)));
+}
+
+const isClosedToAll = (access: AccessState): boolean =>
+  access.ruleCount === 1 && access.hasRule(CLOSING_RULE);
 
 /** If another operator has just removed the same thing, the command has succeeded. */
 const propose = ({ replication }: ServerContext, op: Extract<Op, { change: AccessOp }>): Promise<void> =>

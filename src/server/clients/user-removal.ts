@@ -4,7 +4,7 @@
  */
 import type { UserRemovalResult } from '../../admin/index.ts';
 import { isTopicFilter, QUEUES, turnsOf, type Clock } from '../../base/index.ts';
-import { isRuleOfUser, type AccessOp, type Rule } from '../../core/access/index.ts';
+import { isRuleOfUser, type Rule } from '../../core/access/index.ts';
 import {
   deadLetterQueueOf,
   type Broker,
@@ -19,12 +19,6 @@ const END_BATCH = 200;
 const STAYS_LISTED_MAX = 20;
 /** No user can have this name. */
 const SOMEBODY_ELSE = '\u0001';
-
-/**
- * Replaces the last rules, because without any rule every client may do everything. It denies only a topic to which
- * clients can't publish anyway.
- */
-const PLACEHOLDER: Rule = { effect: 'deny', who: '*', action: 'publish', filter: '$SYS', clientId: null };
 
 export type UserRemovalDeps = Readonly<{
   broker: Broker;
@@ -43,22 +37,11 @@ export class UserRemoval {
     this.#deps = deps;
   }
 
-  /**
-   * Returns the operations in their order. Rules that allow are removed first, so that the user never gets more
-   * permissions.
-   */
-  opsFor(name: string): AccessOp[] {
+  /** Returns the rules that go with a user. Those that allow come first, so that the user never gets more permissions. */
+  rulesOf(name: string): Rule[] {
     const { access } = this.#deps.broker;
     const own = this.#isStillUsed(name) ? [] : access.rules().filter((rule) => isRuleOfUser(rule, name));
-    const of = (effect: Rule['effect']): AccessOp[] =>
-      own.filter((rule) => rule.effect === effect).map((rule) => ({ type: 'removeRule', rule }));
-    const isLast = own.length > 0 && own.length === access.ruleCount;
-    return [
-      ...(isLast ? [{ type: 'addRule', rule: PLACEHOLDER } as const] : []),
-      ...of('allow'),
-      ...of('deny'),
-      { type: 'removeUser', name },
-    ];
+    return ['allow', 'deny'].flatMap((effect) => own.filter((rule) => rule.effect === effect));
   }
 
   /**

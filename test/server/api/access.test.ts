@@ -4,8 +4,8 @@ import { publish } from '../../support/memory/broker-harness.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import type { AccessChange } from '../../../src/cli/access/active-server.ts';
 import type { ResponseOf } from '../../../src/cli/target-options.ts';
-import type { AccessOp, Rule } from '../../../src/core/access/index.ts';
-import { NEVER_EXPIRES } from '../../../src/core/broker/index.ts';
+import { CLOSING_RULE, type AccessOp, type Rule } from '../../../src/core/access/index.ts';
+import { NEVER_EXPIRES, type Op } from '../../../src/core/broker/index.ts';
 import { UserRemoval } from '../../../src/server/clients/user-removal.ts';
 import { publishPacket, ConnectionHarness } from '../../support/memory/connection-harness.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
@@ -29,11 +29,13 @@ class Operator {
 
   constructor(certificateNames: 'ignore' | 'known' | 'any' = 'ignore') {
     const { broker, connections, clock, proposals } = this.server;
-    const pipeline = {
-      propose: (...[op, done]: Parameters<typeof proposals.propose>) => {
-        this.proposed.push(op.type === 'access' ? op.change.type : op.type);
-        proposals.propose(op, done);
-      },
+    const recorded = (op: Op): Op => {
+      this.proposed.push(op.type === 'access' ? op.change.type : op.type);
+      return op;
+    };
+    const pipeline: Pick<typeof proposals, 'propose' | 'proposeExclusive'> = {
+      propose: (op, done) => proposals.propose(recorded(op), done),
+      proposeExclusive: (decide, done) => proposals.proposeExclusive(() => decide().map(recorded), done),
     };
     const options = { certificateNames, anonymousName: '' };
     const removal = new UserRemoval({
@@ -78,8 +80,15 @@ class Operator {
     return this.does({ type: 'removeUser', name });
   }
 
-  async does(change: AccessChange): Promise<ResponseOf<'POST /access'>> {
-    const asked = this.#ordered.request('POST /access', change);
+  does(change: AccessChange, query = ''): Promise<ResponseOf<'POST /access'>> {
+    return this.#finish(this.#ordered.request('POST /access', change, { query: new URLSearchParams(query) }));
+  }
+
+  doesAtOnce(changes: readonly AccessChange[]): Promise<ResponseOf<'POST /access'>[]> {
+    return this.#finish(Promise.all(changes.map((change) => this.#ordered.request('POST /access', change))));
+  }
+
+  async #finish<T>(asked: Promise<T>): Promise<T> {
     let isStopped = false;
     void asked.then(() => (isStopped = true));
     for (let round = 0; round < 1_000 && !isStopped; round += 1) {
@@ -145,6 +154,46 @@ test('if the only rules go with a user, nobody may do more than before', async (
   expect(await operator.removes('ann')).toMatchObject({ kind: 'done', rules: 1 });
   expect(broker.access.aclOf(bob).mayPublish('x')).toBe(false);
   expect(broker.access.aclOf({ user: 'ann', clientId: 'a' }).mayPublish('a/b')).toBe(false);
+});
+
+const removal = (who: string, filter: string): AccessChange => ({
+  type: 'removeRule',
+  rule: allow(who, filter),
+});
+const isOpen = ({ server }: Operator): boolean =>
+  server.broker.access.aclOf({ user: 'eve', clientId: 'e' }).maySubscribe('$queue/salaries');
+
+test.each<[string, AccessChange[]]>([
+  ['two rules', [removal('ann', 'a'), removal('bob', 'b')]],
+  ['a rule and a user', [removal('ann', 'a'), { type: 'removeUser', name: 'bob' }]],
+  ['two users', ['ann', 'bob'].map((name) => ({ type: 'removeUser', name }))],
+])('the pair stays closed after each entry if operators remove %s at the same time', async (_, changes) => {
+  const operator = new Operator();
+  await operator.open(user('ann'), user('bob'), rule('ann', 'a'), rule('bob', 'b'));
+  const seen = new Set<boolean>();
+  operator.server.proposals.applied = () => void seen.add(isOpen(operator));
+  const reports = await operator.doesAtOnce(changes);
+  expect(reports).toMatchObject([{ kind: 'done' }, { kind: 'done', isClosed: true }]);
+  expect([operator.server.broker.access.rules(), [...seen]]).toEqual([[CLOSING_RULE], [false]]);
+});
+
+test('a user with more rules than fit in one entry leaves the pair closed', async () => {
+  const operator = new Operator();
+  await operator.open(user('ann'), ...Array.from({ length: 2_001 }, (_, n) => rule('ann', `t/${n}`)));
+  expect(await operator.removes('ann')).toMatchObject({ isClosed: true, removed: { rules: 2_001 } });
+  expect([isOpen(operator), operator.server.broker.access.user('ann')]).toEqual([false, null]);
+});
+
+test('the rule that keeps a pair closed goes only beside another rule, or with open=yes', async () => {
+  const operator = new Operator();
+  const closing: AccessChange = { type: 'removeRule', rule: CLOSING_RULE };
+  await operator.open(rule('ann', 'a'), { type: 'addRule', rule: CLOSING_RULE });
+  expect(await operator.does(closing)).toEqual({ kind: 'done', rules: 1 });
+  expect(await operator.does(removal('ann', 'a'))).toEqual({ kind: 'done', rules: 1, isClosed: true });
+  expect(await operator.does(closing)).toMatchObject({ kind: 'refused', code: 'LS_ACCESS_LAST_RULE' });
+  expect(isOpen(operator)).toBe(false);
+  expect(await operator.does(closing, 'open=yes')).toEqual({ kind: 'done', rules: 0 });
+  expect(isOpen(operator)).toBe(true);
 });
 
 test('a removal that was broken off can be repeated', async () => {
@@ -256,7 +305,7 @@ test('any spelling of a group or an account finds its rules and members', async 
   expect(await operator.does(leave)).toMatchObject({ code: 'LS_ACCESS_NO_MEMBER' });
   await operator.does({ type: 'removeRule', rule: { ...SALES_RULE, who: 'sales' } });
   await operator.does({ type: 'addRule', rule: allow('LDAP:Bob#2', 't') });
-  expect((await operator.lists(9)).rules).toEqual([allow('ldap:bob', 't')]);
+  expect((await operator.lists(9)).rules).toEqual([CLOSING_RULE, allow('ldap:bob', 't')]);
 });
 
 test('removing a user keeps the rules of a group with the same name', async () => {
