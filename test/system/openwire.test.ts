@@ -31,8 +31,8 @@ const java = (file: string, ...args: string[]): ClientProcess =>
     ...args,
   ]);
 
-async function start() {
-  const { urlsOf, ...rest } = await listeningPair(['openwire']);
+async function start(sets: readonly string[] = []) {
+  const { urlsOf, ...rest } = await listeningPair(['openwire'], sets);
   return { ...rest, url: `failover:(${urlsOf('openwire').join()})` };
 }
 
@@ -61,6 +61,12 @@ test("Spring's listeners pass on and answer each order once, through a switchove
   expect(await leftOn(pair, active)).toEqual([]);
   const example = java('examples/activemq/Hello.java', url);
   expect([await example.ended, example.lines]).toEqual([0, ['three pumps']]);
+});
+
+test('prefetchMax stops no consumer, however it acknowledges, although prefetched messages expire', async () => {
+  const { url } = await start(['queueSettings={"*": {prefetchMax: 4}}']);
+  const program = java('test/support/clients/LimitedConsumers.java', url);
+  expect([await program.ended, program.lines], program.stderr).toEqual([0, ['unfinished []']]);
 });
 
 for (const { count, tags } of forms(9_000, 100_000))

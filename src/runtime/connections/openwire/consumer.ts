@@ -32,6 +32,7 @@ import { FAILURES } from '../jms/xa-errors.ts';
 import { annotationsFor, causeIn, failedIn, reasonFor } from './dead-letters.ts';
 import { Deliveries, type Delivery } from './deliveries.ts';
 import type { OpenWireHost } from './host.ts';
+import { PrefetchLimit } from './prefetch-limit.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 import { isRepeat, Repeats } from './repeats.ts';
 
@@ -80,6 +81,8 @@ export class Consumer extends JmsConsumer {
   readonly #window: PrefetchWindow;
   /** The queue's `prefetchMax` when the consumer was opened; Infinity if none applies. */
   readonly #prefetchMax: number;
+  /** Null if `#prefetchMax` can't stop the consumer. */
+  #limit: PrefetchLimit | null = null;
   #prefetch: number;
   #sent = 0;
   /** After it has given up on messages that it had reported as delivered, the client does not report as many further ones. */
@@ -138,7 +141,12 @@ export class Consumer extends JmsConsumer {
 
   /** `timeoutMs`: 0 waits for ever, and a negative one not at all. */
   pull(timeoutMs: number): void {
-    if (this.#prefetch > 0) return this.#onBufferEmpty();
+    if (this.#prefetch === 0) return this.#awaitMessage(timeoutMs);
+    this.#limit?.onPull();
+    this.#onBufferEmpty();
+  }
+
+  #awaitMessage(timeoutMs: number): void {
     if (this.member === null) return this.drained();
     const { context } = this.client;
     this.#endPull();
@@ -158,6 +166,7 @@ export class Consumer extends JmsConsumer {
     if (this.#mayAnswerRepeat(ack)) ack = { ...ack, ackType: ACK.delivered };
     this.client.schedule(this);
     this.#repeats.observe(ack);
+    if (this.member !== null) this.#limit?.onAck(ack);
     if (ENDS_UNREPORTED.includes(ack.ackType)) this.#unreported = 0;
     if (ack.ackType === ACK.delivered || this.#info.isBrowser) {
       this.#deliveries.passThrough(ack);
@@ -216,39 +225,51 @@ export class Consumer extends JmsConsumer {
   }
 
   protected override started(): void {
-    const { clock, deliverReady } = this.client.context;
-    this.#window.grow(this.#prefetch, clock, () => {
-      this.options.onReady();
-      deliverReady();
-    });
+    this.#window.grow(this.#prefetch, this.client.context.clock, this.#onWindowGrown);
     this.client.schedule(this);
-    this.#announcePrefetchMax();
+    if (this.#prefetchMax < Infinity) this.#startLimit();
     this.#events.accept(this);
   }
 
-  /**
-   * The client reports unacknowledged messages only when its program has taken half of the prefetch that it has asked for, whatever it is
-   * told. But if it is told 0, each `receive` that finds no message sends a pull. A connection consumer has no `receive`.
-   *
-   * A replayed consumer has been told before. A second time would acknowledge the message that its listener is processing.
-   */
-  #announcePrefetchMax(): void {
-    if (this.#prefetch <= this.#prefetchMax || this.#host.replay.branches === 'replaying') return;
+  readonly #onWindowGrown = (): void => {
+    this.options.onReady();
+    this.client.context.deliverReady();
+  };
+
+  /** A replayed consumer has been told before, and may have a prefetch of 0 until its client has recovered. */
+  #startLimit(): void {
     const { consumerId, destination } = this.#info;
-    const prefetch = consumerId.session === CONNECTION_SESSION ? this.#prefetchMax : 0;
-    this.#host.write({ kind: 'ConsumerControl', consumerId, destination, prefetch });
+    const mustTell = this.#prefetch > this.#prefetchMax && this.#host.replay.branches !== 'replaying';
+    const tell = (prefetch: number): void =>
+      this.#host.write({ kind: 'ConsumerControl', consumerId, destination, prefetch });
+    // A connection consumer adopts the limit as its own prefetch.
+    if (consumerId.session === CONNECTION_SESSION) return mustTell ? tell(this.#prefetchMax) : undefined;
+    this.#limit = new PrefetchLimit(this.#prefetchMax, {
+      clock: this.client.context.clock,
+      tell,
+      holdsBack: () =>
+        this.credit === 0 && this.#allowed() < this.#prefetch && (this.member?.undelivered ?? 0) > 0,
+      onRaised: this.#onWindowGrown,
+    });
+    if (mustTell) this.#limit.ask();
   }
 
-  /** The program has taken the oldest prefetched message, or takes it as soon as it arrives. */
+  /** The program has taken the oldest prefetched messages, or takes them as soon as they arrive. It gets one more. */
   #onBufferEmpty(): void {
-    const [oldest] = this.#deliveries.prefetched;
-    if (oldest === undefined || this.#prefetch <= this.#prefetchMax) return;
-    this.#deliveries.prefetched.delete(oldest);
+    const { prefetched } = this.#deliveries;
+    if (this.#prefetch <= this.#prefetchMax) return;
+    for (const oldest of prefetched)
+      if (prefetched.delete(oldest) && prefetched.size < this.#allowed()) break;
     this.client.schedule(this);
   }
 
+  /** The number of prefetched messages that the queue allows. */
+  #allowed(): number {
+    return this.#prefetch <= this.#prefetchMax ? Infinity : (this.#limit?.size ?? this.#prefetchMax);
+  }
+
   protected get credit(): number {
-    const window = Math.min(this.#window.limit(this.#prefetch) + this.#unreported, this.#prefetchMax);
+    const window = Math.min(this.#window.limit(this.#prefetch) + this.#unreported, this.#allowed());
     return this.#pull === null ? Math.max(window - this.#deliveries.prefetched.size, 0) : 1;
   }
 
@@ -283,6 +304,7 @@ export class Consumer extends JmsConsumer {
     this.#endPull();
     this.#repeats.stop();
     this.#window.stop();
+    this.#limit?.stop();
     super.stop(end, which);
   }
 
@@ -310,6 +332,7 @@ export class Consumer extends JmsConsumer {
     const [destination, original] =
       own.kind === 'topic' ? [readable(sentTo) ?? own, null] : [own, failedIn(message) ?? sentTo];
     if (jms.replyTo !== null) host.announce(jms.replyTo);
+    this.#limit?.onSending((message.expiresAt ?? Infinity) - now);
     this.#sent += 1;
     this.#deliveries.add({ id, unacked, priority: message.priority, isRedelivery: deliveryCount > 0 });
     this.#endPull();
@@ -417,7 +440,9 @@ export class Consumer extends JmsConsumer {
 
   /** The client has hidden a message from its program, which is still waiting. It does not ask again. */
   #pullAgain(): void {
-    if (this.#pull === null && this.#pullTimeoutMs !== null) this.pull(this.#pullTimeoutMs);
+    if (this.#pull !== null || this.#pullTimeoutMs === null) return;
+    if (this.#prefetch === 0) this.#awaitMessage(this.#pullTimeoutMs);
+    else this.#onBufferEmpty();
   }
 
   #endPull(): void {

@@ -93,19 +93,6 @@ test('the default time to live spares messages with their own, and copies that a
   expect(['q', 'DLQ.q', 'other'].map((name) => pair.lengthOf(name))).toEqual([2, 2, 1]);
 });
 
-test('an OpenWire consumer gets the highest prefetch, and one more for each pull', async () => {
-  const pair = await pairWith({ prefetchMax: 2 });
-  await pair.fill('q', 'a', 'b', 'c', 'd', 'e');
-  const client = await OpenWireClient.connect(pair);
-  await client.consume('q');
-  expect(client.commands.filter(({ kind }) => kind === 'ConsumerControl')).toMatchObject([{ prefetch: 0 }]);
-  expect(client.texts).toEqual(['a', 'b']);
-  await client.request({ kind: 'MessagePull', consumerId: client.consumerId, timeout: 10 });
-  expect(client.texts).toEqual(['a', 'b', 'c']);
-  await client.request(client.ack(client.messages.slice(0, 2)));
-  expect([client.texts, client.dispatches.length]).toEqual([['a', 'b', 'c', 'd'], 4]);
-});
-
 test('an AMQP consumer gets the highest prefetch, apart from what its transaction has', async () => {
   const pair = await pairWith({ prefetchMax: 2 });
   await pair.fill('q', 'a', 'b', 'c', 'd', 'e');
