@@ -5,7 +5,7 @@
  *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
  * - the tables of docs/operate/monitoring.md, from the metrics
- * - the lists of sections and the table of levels in docs/operate/apply.md, from the options
+ * - the lists of sections in docs/operate/apply.md, from the options
  * - the tables of docs/reference/events.md, from the events and the causes of problems
  * - the tasks of docs/operate/upgrade.md, from the table that `doctor` uses
  * - the diagram of docs/internals/states.md, from the state machine
@@ -21,13 +21,7 @@ import { UPGRADE_TASKS } from '../src/cli/doctor/upgrade-tasks.ts';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
 import { transitionTable } from '../src/core/pair/index.ts';
 import { HEADER_RULES } from '../src/core/stomp/index.ts';
-import {
-  LEVEL_DEFAULTS,
-  keyValueText,
-  optionsManual,
-  profileKeys,
-  projectDirectory,
-} from '../src/profile/index.ts';
+import { optionsManual, profileKeys, projectDirectory } from '../src/profile/index.ts';
 import { DIFFERENCES, type Difference } from '../test/support/jms-programs/differences.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
@@ -53,7 +47,7 @@ export function generatedFiles(root: string): Map<string, string> {
     if (text !== null) made.set(join(root, path), withParts(text, parts));
   };
   fill('docs/reference/events.md', { events: eventsPage, causes: causesTable });
-  fill('docs/operate/apply.md', { live: liveList, editable: editableList, levels: levelsTable });
+  fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   fill('docs/operate/upgrade.md', { tasks: upgradeTasks });
   fill('docs/internals/states.md', { states: statesDiagram });
   fill('docs/reference/activemq-differences.md', {
@@ -82,29 +76,16 @@ const causesTable = (): string =>
     ),
   ].join('\n');
 
-const levelsTable = (): string =>
+const upgradeTasks = (): string =>
   [
-    '| from level | key | value | effect | at level 0 |',
-    '|--:|---|---|---|---|',
-    ...LEVEL_DEFAULTS.map(
-      ({ level, key, value, effect }) =>
-        `| ${level} | \`${key}\` | \`${keyValueText(key, value)}\` | ${effect} | \`${keyValueText(key)}\` |`,
+    '| when | if | do this |',
+    '|---|---|---|',
+    ...(['before', 'after'] as const).flatMap((when) =>
+      UPGRADE_TASKS.filter((task) => task.when === when).map(
+        ({ condition, todo }) => `| ${when} | ${condition} | ${todo} |`,
+      ),
     ),
   ].join('\n');
-
-const upgradeTasks = (): string =>
-  [...new Set(UPGRADE_TASKS.map(({ release }) => release))]
-    .map((release) =>
-      [
-        `### ${release}\n`,
-        '| when | if | do this |',
-        '|---|---|---|',
-        ...UPGRADE_TASKS.filter((task) => task.release === release).map(
-          ({ when, condition, todo }) => `| ${when} | ${condition} | ${todo} |`,
-        ),
-      ].join('\n'),
-    )
-    .join('\n\n');
 
 const TREATMENTS = {
   honoured: '',

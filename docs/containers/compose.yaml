@@ -23,7 +23,6 @@ x-pair: &pair
   LOCKSTEP_SECRET: ${LOCKSTEP_SECRET:?missing in .env}
   # Any keys of a profile, for both servers.
   LOCKSTEP_SETTINGS: |
-    compatibilityLevel: 1
     peer: { clientHost: localhost }
   # Clients and browsers reach the two servers at different ports of this machine.
   LOCKSTEP_PRIMARY_SETTINGS: |

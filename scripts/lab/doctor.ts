@@ -121,8 +121,6 @@ export class DoctorPart {
     this.#sets = [
       'store.path=/data/store',
       'lock.file=/share/doctor/lock.lck',
-      // As `lockstep init` sets it. Otherwise doctor asks for a decision.
-      'compatibilityLevel=1',
       ...(deps.share === 'smb' ? ['lock.freeAfter=12000'] : []),
     ];
   }

@@ -61,6 +61,7 @@ export { addManualHints } from './manual-hints.ts';
 export { type Random } from './random.ts';
 export { ReceiveBuffer } from './receive-buffer.ts';
 export { THROTTLE_MS, ThrottledWarnings } from './throttled-warnings.ts';
+export { isRetiredKey, isRetiredValue, RETIRED_NAMES } from './retired-names.ts';
 export { encodeTextLike, encodingOf, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { otherServer, SERVERS, type ServerName } from './server-name.ts';
 export {
@@ -113,6 +114,7 @@ export {
 } from './protocols.ts';
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
+export { isOlderRelease, LAST_RELEASE } from './releases.ts';
 export { FEATURE_FORMATS, includesFeature, LATEST_FEATURE, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export { isInFamily, mayOverlapFamily, queueFamilyOf, QUEUES, type QueueFamily } from './queue-family.ts';

@@ -137,10 +137,6 @@ export const requestFor = (
   server,
   home: homeDirectory(process.env),
   sets: options.set,
-  trial:
-    /^haprofile[12]$/.test(options.profile) && options.kind === 'peer'
-      ? join(homeDirectory(process.env), options.profile)
-      : undefined,
   purpose,
 });
 

@@ -13,6 +13,7 @@ import { nearestKey, expectedText } from './describe-option.ts';
 import { foundText, profileIssue } from './issue.ts';
 import { isBelowNames, nodeAt } from './key-tree.ts';
 import { crossKeyIssues } from './cross-key-rules.ts';
+import { withValuesOfOtherKeys } from './retired.ts';
 import { sectionIssues } from './section-checks.ts';
 
 /** Maximum number of unknown keys reported for each section. */
@@ -31,7 +32,7 @@ let schema: z.ZodMiniType | undefined;
 export function checkSource(source: ProfileSource): CheckedSource {
   if (!source.isReadable) return { values: null, issues: source.issues };
   schema ??= schemaOf(profileOptions);
-  const parsed = schema.safeParse(source.values);
+  const parsed = schema.safeParse(withValuesOfOtherKeys(source.values));
   const excess = parsed.success ? [] : excessIssues(source);
   const issues = [
     ...source.issues,

@@ -95,6 +95,7 @@ export function mergeLayers(
   return {
     values: all.reduceRight<Record<string, unknown>>((under, { values }) => merged(values, under), {}),
     issues: [...all.flatMap(({ issues }) => issues), ...below.flatMap(forbiddenKeyIssues)],
+    retired: all.flatMap(({ retired = [] }) => retired),
     reportedKeys: new Set(all.flatMap(({ reportedKeys }) => [...reportedKeys])),
     isReadable: all.every(({ isReadable }) => isReadable),
     where: (path, what) => layerOf(path).where(path, what),

@@ -32,6 +32,8 @@ export const profileErrors = {
   LS_PROFILE_MISSING: (key: string, wanted: string) => `${redactKey(key)}: missing, expected ${wanted}`,
   LS_PROFILE_VALUE: valueText,
   LS_PROFILE_MEANING: valueText,
+  LS_PROFILE_RETIRED: (key: string, value: string | undefined, instead: string) =>
+    `${redactKey(key)}${value === undefined ? '' : `: ${value}`} is obsolete, and the next release will not accept it. ${instead}`,
   LS_PROFILE_LISTEN: valueText,
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
     `${key}: found ${found}, expected ${wanted}, as ${other}`,

@@ -56,9 +56,9 @@ export {
   type EffectiveValues,
 } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
-export { counterpartOf, keyValueText, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
+export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { applyChanges, type ProfileChange } from './write.ts';
-export { isRecord, parseYaml, valueAt } from './parse-yaml.ts';
+export { isRecord, parseYaml, put, valueAt } from './parse-yaml.ts';
 export { parseQueue } from './parse-queue.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
@@ -74,13 +74,5 @@ export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnaps
 export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
 export { RunningProfile } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
-export {
-  AUTO_KEYS,
-  firstStartFile,
-  firstStartText,
-  markerText,
-  readDecisions,
-  type AutoKey,
-} from './auto-values.ts';
-export { hasImpliedPatterns, LEVEL_DEFAULTS, LEVEL_KEY, NEWEST_LEVEL } from './compatibility-level.ts';
+export type { RetiredUse } from './retired.ts';
 export { isTriggerKey } from './queue-alert.ts';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyOption, OptionTree } from '../base/index.ts';
+import { isRetiredValue, type AnyOption, type OptionTree } from '../base/index.ts';
 import { valueAt } from './parse-yaml.ts';
 import { isOption, type ProfileKey } from './sections.ts';
 import { optionAtPath } from './key-tree.ts';
@@ -20,10 +20,7 @@ export const leafId = ({ path }: Pick<Leaf, 'path'>): string => JSON.stringify(p
 
 export const isShared = ({ relation }: AnyOption): boolean => relation === 'same' || relation === 'names';
 
-/**
- * `hasPatterns`: with `queueSettings`, a default that is written out overrides a pattern, so it is a leaf. Without, the
- * leaves are those of earlier releases.
- */
+/** `hasPatterns`: with `queueSettings`, a default that is written out overrides a pattern, so it is a leaf. */
 export function leavesOf(
   { profile, written }: ProfileSnapshot,
   key: ProfileKey,
@@ -37,11 +34,15 @@ export function leavesOf(
         ...(isOption(node.of) ? [] : [{ path: [...path, name], value: null }]),
         ...below(node.of, [...path, name], true),
       ]);
-    const value = isFile(node) ? (valueAt(written, path) ?? node.default) : valueAt(profile, path);
+    const typed = valueAt(written, path);
+    const value =
+      isFile(node) || isRetiredValue(path.join('.'), typed)
+        ? (typed ?? node.default)
+        : valueAt(profile, path);
     if (node.isInherited === true && value === undefined) return [];
     if (node.isInherited === true && hasPatterns) return [{ path, value }];
     // A forward sends larger batches unless its profile names this key.
-    const isSet = path.at(-1) === 'inFlightMax' && valueAt(written, path) !== undefined;
+    const isSet = path.at(-1) === 'inFlightMax' && typed !== undefined;
     return isKept || isSet || !isDeepStrictEqual(value, node.default) ? [{ path, value }] : [];
   };
   return below(key.option, key.path, true);

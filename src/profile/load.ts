@@ -8,7 +8,6 @@ import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorText, required, shellQuote, shellSplit, type ServerName } from '../base/index.ts';
 import { whyNotExecutable } from '../io/platform/index.ts';
-import { readDecisions, type AutoValue } from './auto-values.ts';
 import { checkSource } from './check.ts';
 import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 import {
@@ -23,7 +22,7 @@ import { isMember, memberSource } from './member.ts';
 import { installPaths, type InstallPaths } from './install-paths.ts';
 import { profileKeysOf, type Profile } from './sections.ts';
 import { readTextFile } from './text-file.ts';
-import { readSource, withLevelDefaults, type ProfileSource } from './source.ts';
+import { readSource, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
 import { platformIssues } from './platform-issues.ts';
 
@@ -42,8 +41,6 @@ export type ProfileRequest = Readonly<{
    * or used to connect to the server.
    */
   purpose: 'run' | 'look';
-  /** The directory in which a shipped trial records what `auto` became. */
-  trial?: string | undefined;
   /** Checked in place of what the file says. */
   text?: string;
   /** The configuration just received from an enterprise server; by default, the last one stored. */
@@ -99,17 +96,10 @@ export const isSetIn = (profile: Profile, path: readonly string[]): boolean =>
 export const isFatalIssue = ({ isWarning }: ProfileIssue): boolean => isWarning !== true;
 
 /** Rejects with `InvalidProfileError` only if the file can't be read. */
-export async function validateProfile(
-  request: ProfileRequest,
-): Promise<ValidatedSource & Readonly<{ auto: readonly AutoValue[] }>> {
+export async function validateProfile(request: ProfileRequest): Promise<ValidatedSource> {
   const { file, server, home, sets, purpose, paths = installPaths } = request;
-  const own = readSource(
-    file,
-    request.text ?? (await textOf(file)),
-    sets,
-    await readDecisions(request.trial),
-  );
-  const { source, issues: lockIssues } = withLock(withLevelDefaults(await withAllLayers(own, request)));
+  const own = readSource(file, request.text ?? (await textOf(file)), sets);
+  const { source, issues: lockIssues } = withLock(await withAllLayers(own, request));
   const { values, issues } = checkSource(source);
   const refused = purpose === 'run' ? await platformIssues(source, home) : [];
   const all = [
@@ -127,7 +117,7 @@ export async function validateProfile(
         ]
       : []),
   ];
-  return { source, values, auto: own.auto, issues: all.sort((a, b) => positionOf(a) - positionOf(b)) };
+  return { source, values, issues: all.sort((a, b) => positionOf(a) - positionOf(b)) };
 }
 
 /** Adds the configuration from the enterprise server, if the file names one. */

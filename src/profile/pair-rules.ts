@@ -5,8 +5,6 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { withoutUnusedKeys } from '../features/forwards/options.ts';
-import { withReleasedDefaults } from '../runtime/queues/options.ts';
 import { isLoopbackHost } from './host.ts';
 import { isOption, profileKeys, type ProfileKey, type Profile } from './sections.ts';
 import { foreignKind } from './lock.ts';
@@ -33,20 +31,8 @@ export const effectiveValuesOf = (profile: Profile): EffectiveValues =>
     profileKeys()
       .filter(({ option }) => !isSecret(option))
       .filter(({ path }) => foreignKind(path, profile) === null)
-      .map(({ key, path, option }) => [
-        key,
-        effectiveValue(option, RELEASED_FORMS[key]?.(profile) ?? valueAt(profile, path)),
-      ]),
+      .map(({ key, path, option }) => [key, effectiveValue(option, valueAt(profile, path))]),
   );
-
-const mapValues = <T>(named: Readonly<Record<string, T>>, map: (one: T) => unknown): unknown =>
-  Object.fromEntries(Object.entries(named).map(([name, one]) => [name, map(one)]));
-
-/** The values of these keys as earlier releases have them. */
-const RELEASED_FORMS: Readonly<Record<string, (profile: Profile) => unknown>> = {
-  queues: ({ queues }) => mapValues(queues, withReleasedDefaults),
-  forwards: ({ forwards }) => mapValues(forwards, withoutUnusedKeys),
-};
 
 export function effectiveValue(option: AnyOption, value: unknown): unknown {
   if (option.relation === 'names') return namesIn(option, value);

@@ -234,3 +234,26 @@ export function valueAt(values: unknown, path: readonly string[]): unknown {
   }
   return value;
 }
+
+export function put(values: Record<string, unknown>, path: readonly string[], value: unknown): void {
+  let section = values;
+  for (const name of path.slice(0, -1)) {
+    const below = Object.hasOwn(section, name) ? section[name] : undefined;
+    if (isRecord(below)) {
+      section = below;
+    } else {
+      const made: Record<string, unknown> = {};
+      define(section, name, made);
+      section = made;
+    }
+  }
+  define(section, path.at(-1) ?? '', value);
+}
+
+/**
+ * Defines the property instead of assigning it, so that a key named `__proto__` is reported like any unknown
+ * one.
+ */
+const define = (section: Record<string, unknown>, name: string, value: unknown): void => {
+  Object.defineProperty(section, name, { value, enumerable: true, writable: true, configurable: true });
+};

@@ -13,13 +13,12 @@ import {
   type ProfileKey,
 } from './sections.ts';
 import { defaultOf, expectedText } from './describe-option.ts';
-import type { AnyOption, OptionTree } from '../base/index.ts';
+import { isRetiredKey, type AnyOption, type OptionTree } from '../base/index.ts';
 import { isLivePath, nodeAt } from './key-tree.ts';
-import { isRecord, valueAt } from './parse-yaml.ts';
+import { isRecord, put, valueAt } from './parse-yaml.ts';
 import { SHIPPED_SECRET } from './cross-key-rules.ts';
 import { isSecret } from './pair-rules.ts';
 import { redactCredentials } from './redact.ts';
-import { put } from './source.ts';
 import { optionValueText } from './value-text.ts';
 import { foreignKind } from './lock.ts';
 
@@ -39,7 +38,6 @@ export function optionsManual(): string {
     'All keys of a profile. `npx tsx scripts/docs.ts` generates this page from the options in `src/**/options.ts`; edit them there.',
     'Relative paths start at `LOCKSTEP_HOME` (default: `run/` in the project directory). Sizes are in bytes or have a unit, for example `64 MiB`. Times may have a unit too, for example `5 s`.',
     'To change a key for one run only, use `--set`, for example `--set timing.pingInterval=250`.',
-    'The shipped profiles also have [the value `auto`](../setup/install.md#the-value-auto).',
     '',
     'The column "restart" shows whether a change needs one. Otherwise [`lockstep apply`](../operate/apply.md) takes it into effect at once.',
     "The last column shows what the value must match in the other server's profile. `lockstep profiles check` compares the two.",
@@ -51,9 +49,10 @@ export function optionsManual(): string {
   ].join('\n');
 }
 
-/** Adds the options below each name that operators choose. */
+/** Adds the options below each name that operators choose. Leaves out retired keys. */
 function withNamed(leaf: ProfileKey): ProfileKey[] {
-  const { option } = leaf;
+  const { key, option } = leaf;
+  if (isRetiredKey(key)) return [];
   if (option.kind !== 'named') return [leaf];
   const path = [...leaf.path, '<name>'];
   const below = isOption(option.of)
@@ -141,7 +140,8 @@ function sectionLines(tree: OptionTree, above: readonly string[], given: unknown
   const indent = '  '.repeat(above.length);
   return Object.entries(tree).flatMap(([name, node]) => {
     const path = [...above, name];
-    if ((isShort || foreignKind(path, given) !== null) && valueAt(given, path) === undefined) return [];
+    const isOptional = isShort || foreignKind(path, given) !== null || isRetiredKey(path.join('.'));
+    if (isOptional && valueAt(given, path) === undefined) return [];
     if (isOption(node) && (node.kind === 'named' || node.kind === 'list')) {
       const value = valueAt(given, path) ?? (node.kind === 'named' ? {} : []);
       const written = stringify({ [name]: value }, { lineWidth: 0 }).trimEnd();

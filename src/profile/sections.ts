@@ -30,7 +30,6 @@ import {
   type QueueOptions,
   type QueuePatterns,
 } from '../runtime/queues/options.ts';
-import { compatibilityLevelOption } from './compatibility-level.ts';
 import { editable } from './editable.ts';
 import { live } from './live.ts';
 import {
@@ -50,8 +49,6 @@ import {
 export const profileOptions = {
   server: serverOption,
   kind: kindOption,
-  // Each key that it changes may need a restart of its own.
-  compatibilityLevel: live(compatibilityLevelOption),
   pair: pairIdentityOptions,
   enterprise: enterpriseOptions,
   peer: peerOptions,

@@ -45,7 +45,7 @@ export const storeOptions = {
   ),
   ...storeCheckOptions,
   whenSlow: choice(
-    'wait',
+    'leave',
     ['wait', 'leave'] as const,
     "Action if this disk stays far slower than the other server's. wait: clients wait for it, and both servers store every message. leave: the pair continues on the fast disk alone until the slow one has recovered.",
     { relation: 'same' },
@@ -123,9 +123,9 @@ export const adminOptions = {
     "Encryption of commands and requests. The port accepts both HTTPS and HTTP. offered: over HTTP, everything is accepted except passwords and operators' tokens. required: over HTTP, the server responds only to /health and /openapi.json and, on an enterprise server, to peer servers that request their configuration.",
   ),
   previews: choice(
-    'show',
+    'hide',
     ['show', 'hide'] as const,
-    "Parts of bodies for the roles look, member and run, and for the monitors' token. show: they see the first 200 bytes and the reason of dead letters, and the texts that operators have searched for. hide: they don't; new pairs have this.",
+    "Parts of bodies for the roles look, member and run, and for the monitors' token. show: they see the first 200 bytes and the reason of dead letters, and the texts that operators have searched for. hide: they don't.",
     { relation: 'same' },
   ),
 } as const;

@@ -1,6 +1,6 @@
 /** Lists all settings of one server, with the value in its file and the one in use. */
 import { isDeepStrictEqual } from 'node:util';
-import { required, type AnyOption } from '../base/index.ts';
+import { isRetiredKey, type AnyOption } from '../base/index.ts';
 import { isLivePath, optionAtPath } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
@@ -42,7 +42,7 @@ export function settingsIn(found: ValidatedSource, running: Profile, home: strin
   const now = found.issues.some(isFatalIssue) ? null : profileIn(found, home);
   return profileKeysOf(source.values)
     .filter(({ key, path }) => path[0] === 'listeners' || topKeys().has(key))
-    .filter(({ path }) => foreignKind(path, source.values) === null)
+    .filter(({ key, path }) => foreignKind(path, source.values) === null && !isRetiredKey(key))
     .map((leaf) => {
       const { key, path, option } = leaf;
       const value = valueAt(now ?? source.values, path) ?? option.default;
@@ -74,12 +74,6 @@ const topKeys = (): ReadonlySet<string> => new Set(profileKeys().map(({ key }) =
 
 /** Returns the option of a key; null if there is none. */
 export const optionAt = (key: string): AnyOption | null => optionAtPath(key.split('.'));
-
-/** Returns a value of this key as it is typed. `value`: by default, the option's own default. */
-export function keyValueText(key: string, value?: unknown): string {
-  const option = required(optionAt(key), 'the option of a key');
-  return optionValueText(option, value ?? option.default);
-}
 
 /** Returns the key of the other profile that must have this key's value; null if there is none. */
 export const counterpartOf = (key: string): string | null =>

@@ -1,9 +1,8 @@
 /** Keeps a checked profile together with its values as written, in a form that threads can exchange. */
 import { checkSource } from './check.ts';
 import { isFatalIssue, profileIn, restoreProfile, writtenValuesOf } from './load.ts';
-import { isRecord, valueAt } from './parse-yaml.ts';
+import { isRecord, put, valueAt } from './parse-yaml.ts';
 import { profileKeys, type Profile } from './sections.ts';
-import { put } from './source.ts';
 
 /** `written`: without defaults, and with paths as they were typed. */
 export type ProfileSnapshot = Readonly<{ profile: Profile; written: unknown }>;

@@ -3,15 +3,7 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import {
-  AUTO_KEYS,
-  decidedValue,
-  mayBeAuto,
-  undecidedValue,
-  type AutoDecision,
-  type AutoValue,
-} from './auto-values.ts';
-import { defaultsAt, LEVEL_KEY } from './compatibility-level.ts';
+import { isRetiredValue } from '../base/index.ts';
 import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import {
   coerceBound,
@@ -23,6 +15,7 @@ import {
   type RawValue,
   type CoercionIssue,
 } from './coerce.ts';
+import { replaceRetiredNames, type RetiredUse } from './retired.ts';
 import { profileKeys, profileKeysOf, type ProfileKey } from './sections.ts';
 import {
   isRecord,
@@ -30,6 +23,7 @@ import {
   scalarAt,
   scalarsAt,
   parseYaml,
+  put,
   valueAt,
   type Scalar,
   type Yaml,
@@ -39,6 +33,7 @@ export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */
   values: Record<string, unknown>;
   issues: readonly ProfileIssue[];
+  retired?: readonly RetiredUse[];
   /** Keys whose values have already been reported. */
   reportedKeys: ReadonlySet<string>;
   /** False if the YAML is broken, so that checking its values would be misleading. */
@@ -50,12 +45,7 @@ export type ProfileSource = Readonly<{
 /** A start reads the same text more than once. */
 let last: Readonly<{ text: string; yaml: Yaml }> | null = null;
 
-export function readSource(
-  file: string,
-  text: string,
-  sets: readonly string[],
-  decisions: readonly AutoDecision[] = [],
-): ProfileSource & Readonly<{ auto: readonly AutoValue[] }> {
+export function readSource(file: string, text: string, sets: readonly string[]): ProfileSource {
   if (last?.text !== text) last = { text, yaml: parseYaml(text, '`server: primary`') };
   const { document, counter, duplicates, broken } = last.yaml;
   const tree = structuredClone(last.yaml.tree);
@@ -68,20 +58,13 @@ export function readSource(
     profileIssue(position(at), 'LS_PROFILE_SYNTAX', profileErrors.LS_PROFILE_SYNTAX(why)),
   );
   const reportedKeys = new Set<string>();
-  const auto = new Map<string, AutoValue>();
   const coerceKey = (
     { path, key, option }: ProfileKey,
     raw: RawValue,
     positionOf: (at: number) => string,
   ): void => {
-    if (raw.value === 'auto' && mayBeAuto(key)) {
-      const decision = decisions.find((one) => one.key === key);
-      const autoKey = AUTO_KEYS.find((one) => one.key === key);
-      if (decision !== undefined) auto.set(key, decidedValue(decision, true));
-      else if (autoKey !== undefined) auto.set(key, undecidedValue(autoKey, option.default));
-      // A listener with settings and without `enabled` would get a warning.
-      return put(values, path, decision?.value ?? (autoKey?.listener === undefined ? undefined : false));
-    }
+    const word = typeof raw.value === 'string' ? raw.value.toLowerCase() : null;
+    if (isRetiredValue(key, word)) return put(values, path, word);
     const coerced = coerceValue(option, raw);
     if ('value' in coerced) {
       if (coerced.warning !== undefined) warn(key, positionOf(coerced.warning.at), coerced.warning);
@@ -161,17 +144,6 @@ export function readSource(
     const found = scalarAt(document, leaf.path);
     if (found !== null) coerceKey(leaf, rawValueOf(found), (at) => position(found.range[0] + at));
   }
-  for (const decision of decisions) {
-    const path = decision.key.split('.');
-    const written = valueAt(values, path);
-    const applies =
-      decision.listener === undefined
-        ? written === undefined
-        : decision.overrides && written !== decision.value;
-    if (!applies || !hasSectionsFor(values, path)) continue;
-    put(values, path, decision.value);
-    auto.set(decision.key, decidedValue(decision, false));
-  }
   const given = new Set<string>();
   for (const set of sets) {
     const [, key, value] = /^([^=\s]+)=(.*)$/s.exec(set) ?? [];
@@ -181,7 +153,6 @@ export function readSource(
       continue;
     }
     given.add(key);
-    for (const one of auto.keys()) if (`${one}.`.startsWith(`${key}.`)) auto.delete(one);
     const leaf = profileKeys().find((each) => each.key === key);
     // Text is used as it is, so that paths and secrets need no quotes except the shell's.
     const raw = { value: leaf?.option.kind === 'text' ? value : valueFrom(value), typed: value };
@@ -198,33 +169,11 @@ export function readSource(
         coerceKey(inner, { value: typed, typed }, () => '--set');
     }
   }
-  return {
-    values,
-    issues,
-    reportedKeys,
-    auto: [...auto.values()],
-    isReadable: broken === null,
-    where: (path, what) => (given.has(path.join('.')) ? '--set' : position(offsetOf(document, path, what))),
-  };
+  const where: ProfileSource['where'] = (path, what) =>
+    given.has(path.join('.')) ? '--set' : position(offsetOf(document, path, what));
+  const retired = replaceRetiredNames(values, (path) => where(path, 'key'));
+  return { values, issues, retired, reportedKeys, isReadable: broken === null, where };
 }
-
-/** Gives the keys that no layer has set the values of the profile's level. Their place is that of the level. */
-export function withLevelDefaults(source: ProfileSource): ProfileSource {
-  const { values, where } = source;
-  const level = values[LEVEL_KEY];
-  const filled = new Set<string>();
-  for (const { key, value } of defaultsAt(typeof level === 'number' ? level : 0)) {
-    const path = key.split('.');
-    if (valueAt(values, path) !== undefined || !hasSectionsFor(values, path)) continue;
-    put(values, path, value);
-    filled.add(key);
-  }
-  return { ...source, where: (path, what) => where(filled.has(path.join('.')) ? [LEVEL_KEY] : path, what) };
-}
-
-/** Returns false if a value stands in place of a section above the key. That error must stay, to be reported. */
-const hasSectionsFor = (values: unknown, path: readonly string[]): boolean =>
-  path.every((_, n) => isRecord(valueAt(values, path.slice(0, n)) ?? {}));
 
 const profileIssue = (
   where: string,
@@ -245,29 +194,6 @@ function valueFrom(value: string): unknown {
     return value;
   }
 }
-
-export function put(values: Record<string, unknown>, path: readonly string[], value: unknown): void {
-  let section = values;
-  for (const name of path.slice(0, -1)) {
-    const below = Object.hasOwn(section, name) ? section[name] : undefined;
-    if (isRecord(below)) {
-      section = below;
-    } else {
-      const made: Record<string, unknown> = {};
-      define(section, name, made);
-      section = made;
-    }
-  }
-  define(section, path.at(-1) ?? '', value);
-}
-
-/**
- * Defines the property instead of assigning it, so that a key named `__proto__` is reported like any unknown
- * one.
- */
-const define = (section: Record<string, unknown>, name: string, value: unknown): void => {
-  Object.defineProperty(section, name, { value, enumerable: true, writable: true, configurable: true });
-};
 
 /**
  * Returns the start of a key or its value. If it is missing, returns the start of the nearest section above

@@ -16,27 +16,17 @@ export type WrittenLeaves = Readonly<{
   wanted: LeavesByKey;
 }>;
 
-/**
- * Writes only what differs, and keeps this server's own values. `before`: the profile whose other keys must keep their values.
- * `present`: the profile in `text`, if that has another level already.
- */
-export function writeLeaves(
-  text: string,
-  before: ProfileSnapshot,
-  given: LeavesByKey,
-  present = before,
-): WrittenLeaves {
+/** Writes only what differs, and keeps this server's own values. `before`: the profile in `text`. */
+export function writeLeaves(text: string, before: ProfileSnapshot, given: LeavesByKey): WrittenLeaves {
   const patch: Patch = { keys: new Map() };
   const wanted: Record<string, readonly Leaf[]> = {};
   const hasPatterns = (given['queueSettings'] ?? Object.keys(before.profile.queueSettings)).length > 0;
   for (const key of profileKeys()) {
     const [own, theirs] = [leavesOf(before, key, hasPatterns), given[key.key]];
     const leaves = theirs === undefined ? own : withOwnValues(key, own, theirs);
-    wanted[key.key] = leaves;
-    for (const { path, after } of leafChanges(
-      present === before ? own : leavesOf(present, key, hasPatterns),
-      leaves,
-    )) {
+    // The other server may have patterns, beside which a default is a leaf.
+    wanted[key.key] = leaves.filter((leaf) => hasPatterns || !isInheritedDefault(leaf));
+    for (const { path, after } of leafChanges(own, leaves)) {
       const value = after === undefined ? null : after.value === null ? { keys: new Map() } : yamlOf(after);
       patchAt(patch, path.slice(0, -1))?.keys.set(path.at(-1) ?? '', value);
     }
@@ -45,6 +35,11 @@ export function writeLeaves(
     if (ordered !== null) ordered.order = namesIn(leaves);
   }
   return { text: patch.keys.size === 0 ? text : patchText(text, patch), wanted };
+}
+
+function isInheritedDefault({ path, value }: Leaf): boolean {
+  const option = optionAtPath(path);
+  return option?.isInherited === true && option.default === value;
 }
 
 function yamlOf({ path, value }: Leaf): string {

@@ -12,7 +12,7 @@ import { hasJmsListener } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { stackOf } from '../io/system/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { hasImpliedPatterns, lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { DISK_RESERVE } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
@@ -148,7 +148,6 @@ export function settingsOf(profile: Profile, memory: MemoryPlan, own: OwnSetting
     autoQueues: profile.autoQueues,
     durableSubscriptions: profile.durableSubscriptions,
     queueSettings: profile.queueSettings,
-    hasImpliedPatterns: hasImpliedPatterns(profile),
     foundsWithBackoff: true,
   };
 }

@@ -16,7 +16,6 @@ import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import {
-  hasImpliedPatterns,
   isLoopbackHost,
   lockLocation,
   version,
@@ -164,11 +163,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       if (!isDeepStrictEqual([queues, queueSettings], [previous.queues, previous.queueSettings]))
         await withCommitTimeout(
           clock,
-          opened.setQueues(
-            profileQueues({ queues, virtualTopics }),
-            queueSettings,
-            hasImpliedPatterns(running.current),
-          ),
+          opened.setQueues(profileQueues({ queues, virtualTopics }), queueSettings),
         );
     },
   );

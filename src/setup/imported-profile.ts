@@ -1,6 +1,6 @@
-/** Adds what was imported from another broker to the profiles of a pair, and gives them the newest defaults. */
+/** Adds what was imported from another broker to the profiles of a pair. */
 import { otherServer, type ServerName } from '../base/index.ts';
-import { isLoopbackHost, NEWEST_LEVEL, shortProfileText } from '../profile/index.ts';
+import { isLoopbackHost, shortProfileText } from '../profile/index.ts';
 import type { ImportedBroker } from './imported.ts';
 import { mergedValues, type ProfileValues } from './profile-values.ts';
 
@@ -47,7 +47,6 @@ export function importedProfileText(
     `The profile of the ${server}, with listeners and limits imported from ${broker}.`,
     {
       ...mergedValues(values, sections),
-      compatibilityLevel: NEWEST_LEVEL,
       peer: peerSection,
       listeners: own,
     },

@@ -9,13 +9,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { otherServer, SERVERS, byJmsProtocol, type ServerName } from '../base/index.ts';
-import {
-  isLoopbackHost,
-  NEWEST_LEVEL,
-  SHORT_TIMEOUTS,
-  shortProfileText,
-  type Profile,
-} from '../profile/index.ts';
+import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { floatingIn } from './floating-address.ts';
@@ -170,7 +164,6 @@ function profileOf(
   );
   return {
     server,
-    compatibilityLevel: NEWEST_LEVEL,
     pair: { name: answers.name, secret },
     peer: { host: other, ...(others === other ? {} : { clientHost: others }) },
     // Both servers are new, so neither will meet one that can't encrypt.

@@ -122,7 +122,7 @@ test.each([
     'mqtts: { enabled: true, host: 0.0.0.0',
     { gone: 'listeners.mqtt.host' },
   ],
-  ['amqp: { enabled: auto', 'amqp: { enabled: yes', { added: 'listeners.amqp.host' }],
+  ['amqp: { enabled: true', 'amqp: { enabled: yes', { added: 'listeners.amqp.host' }],
   ['listeners:', 'listeners:\n  more: { a: { kind: amqp, port: 9 } }', { added: 'listeners.more.a.host' }],
   ['clientHost: ""', 'clientHost: localhost', { added: 'peer.clientHost' }],
   ['file: share/lock.lck', 'kind: witness\n  at: "[::1]:8303"', { gone: 'lock.file', added: 'lock.at' }],

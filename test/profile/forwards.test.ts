@@ -6,7 +6,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
-import { effectiveValuesOf } from '../../src/profile/pair-rules.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HEAD = `server: primary
@@ -377,10 +376,4 @@ test.each([
   [`${MQTT}, fetch: { from: A }`, /this key is for an AMQP broker/],
 ])('queues and AMQP: %s', async (forward, text) => {
   expect(await faults(`  x: { ${forward} }\nqueues: { BILLING: {} }\n`)).toMatch(text);
-});
-
-test('a forward without AMQP has the digest that release 0.4.0 computes', async () => {
-  expect(effectiveValuesOf(await load(`  x: { ${MQTT} }\n`))['forwards']).toBe(
-    '60eca11da5d68ae234b293ac6ea9fd5f59e0c8c0fb548288ab658e0f5296ea2d',
-  );
 });

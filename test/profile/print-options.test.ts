@@ -3,6 +3,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { isRetiredKey } from '../../src/base/index.ts';
 import { profileSizeText } from '../../src/base/index.ts';
 import { generatedFiles } from '../../scripts/docs.ts';
 import {
@@ -30,7 +31,7 @@ test.each(made)(
 );
 
 test('every option is in the manual and in `lockstep options`, with a meaning', () => {
-  for (const { key, option } of profileKeys()) {
+  for (const { key, option } of profileKeys().filter((one) => !isRetiredKey(one.key))) {
     expect(option.meaning).toMatch(/\S.*\.$/s);
     expect(optionsManual()).toContain(`| \`${key}\` |`);
     expect(optionsText()).toMatch(new RegExp(`^${key.replaceAll('.', '\\.')}$`, 'm'));

@@ -16,7 +16,7 @@ import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 type Report = DoctorReport & Readonly<{ verdict: string }>;
 
 test('a pair is examined by both servers; what is wrong on the other one is told here, and what nobody could check is never in order', async () => {
-  const pair = await freshPair(['compatibilityLevel=0']);
+  const pair = await freshPair();
   const asked = async (
     on: ServerName,
     more: readonly string[] = [],

@@ -113,6 +113,7 @@ test('a site moves to a pair through kill -9, works there with its logins and ce
   ]);
   const started = site.step('broker', join(conf, 'activemq.xml'));
   const made = join(pair.home, 'made');
+  pair.usesListenersOfProfile = true;
   const importer = [pair.hosts.primary.main, 'import', 'activemq', conf, '--directory', made];
   await run(process.execPath, importer, { env: pair.environment });
   for (const [n, name] of SERVERS.entries()) {

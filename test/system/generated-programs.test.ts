@@ -13,7 +13,7 @@ import { faultProgram, type Fault } from '../support/jms-programs/fault-program.
 import { programText } from '../support/jms-programs/program.ts';
 import { RELEASE_DIFFERENCES } from '../support/jms-programs/release-differences.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
-import { LAST_RELEASE, newPairSettings, releasedProgram } from '../support/processes/releases.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 
 /** Programs mostly wait. Those with a fault share the takeover of their round. */
 const [COMPARED_AT_A_TIME, ROUND] = [30, 10];
@@ -28,7 +28,7 @@ function seedsUpTo(count: number): number[] {
 
 /** `main`: the program of a release; null for this checkout. */
 async function newPair(main: string | null) {
-  const sets = [...(await newPairSettings(main)), 'autoQueues.countMax=20000'];
+  const sets = [...(main === null ? [] : ['compatibilityLevel=1']), 'autoQueues.countMax=20000'];
   return listeningPair(['openwire', 'stomp'], sets, main);
 }
 

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { appendFile, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { connect, connectAsync } from 'mqtt';
 import rhea, { type Connection, type EventContext } from 'rhea';
@@ -56,7 +57,6 @@ test('the two commands carry an MQTT and an AMQP message through a kill -9', asy
 
   for (const { lines } of [primary, secondary])
     expect(lines.slice(0, 5).join('\n')).toContain('switched to WAITING');
-  expect(await clone.lockstep('profiles show')).toMatch(/auto[\s#]+is[\s#]+true/);
 
   const session = { clientId: 'away', clean: false, reconnectPeriod: 0 };
   const away = await connectAsync(`mqtt://127.0.0.1:${mqtt}`, session);
@@ -88,6 +88,17 @@ test('serve founds a trial with all protocols in a fresh home', { tags: ['slow']
   const clone = await FreshClone.create();
   const primary = clone.start('dist/cli/main.js serve primary --new-pair');
   expect(await primary.line(/Clients connect/)).toMatch(/mqtt:\S+ amqp:\S+ tcp:\S+ stomp:\S+$/);
+});
+
+test('a trial whose port is taken names that port and the other profile', { tags: ['slow'] }, async () => {
+  const clone = await FreshClone.create('haprofile2');
+  const port = clone.port('primary', 'stomp');
+  const other = createServer().listen(port, '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  expect(await clone.script('primary --profile haprofile2')).toMatch(
+    new RegExp(`^4 [^]*:${port}.*listeners.stomp.port.*--profile haprofile1`),
+  );
 });
 
 test(

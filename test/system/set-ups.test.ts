@@ -12,7 +12,7 @@ import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import type { ServerStatus } from '../../src/admin/index.ts';
 import { SERVERS, type ServerName } from '../../src/base/index.ts';
-import { keyValueText, LEVEL_DEFAULTS, projectDirectory, valueAt } from '../../src/profile/index.ts';
+import { projectDirectory } from '../../src/profile/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
 import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
@@ -203,23 +203,16 @@ async function expectLastingHealth({ shells: { primary } }: SetUp): Promise<void
   }
 }
 
-const levelValuesIn = (shown: string): string[] =>
-  LEVEL_DEFAULTS.map(({ key }) => String(valueAt(JSON.parse(shown), key.split('.'))));
-const valuesOf = async ({ shells }: SetUp): Promise<string[]> =>
-  levelValuesIn(await shells.primary.run('profiles', 'show', 'primary', '--json'));
-const NEWEST = LEVEL_DEFAULTS.map(({ key, value }) => keyValueText(key, value));
-
 const adviceOf = ({ shells }: SetUp): Promise<string> =>
   shells.primary.run('doctor', '--on', 'primary', '--quick', '--json').catch(String);
 
 for (const { name, isOneMachine = false, short, setUp } of WAYS) {
   const tagsOf = (form: Way['short']) => ({ tags: form === short ? [] : ['long'] });
 
-  test(`a new pair from ${name} has no problem, and the newest defaults`, tagsOf('new'), async () => {
+  test(`a new pair from ${name} has no problem`, tagsOf('new'), async () => {
     const pair = await setUp(await siteWith(TODAY, isOneMachine));
     for (const server of SERVERS) await serve(pair, server);
     await expectHealthy(pair);
-    expect(await valuesOf(pair)).toEqual(NEWEST);
     expect(await adviceOf(pair)).toMatch(
       /^(?![^]*(affects you|compatibilityLevel|store upgrade))[^]*"findings"/,
     );
@@ -234,7 +227,6 @@ for (const { name, isOneMachine = false, short, setUp } of WAYS) {
       const pair = await setUp(await siteWith((await releasedProgram(LAST_RELEASE)) ?? skip(), isOneMachine));
       const servers = { primary: await serve(pair, 'primary'), secondary: await serve(pair, 'secondary') };
       await expectHealthy(pair);
-      const before = await valuesOf(pair);
       for (const server of ['secondary', 'primary'] as const) {
         servers[server].kill('SIGTERM');
         await servers[server].ended;
@@ -242,17 +234,16 @@ for (const { name, isOneMachine = false, short, setUp } of WAYS) {
         await serve(pair, server);
         await expectHealthy(pair);
       }
-      expect(await valuesOf(pair)).toEqual(before);
-      expect(await adviceOf(pair)).toContain('New pairs have compatibilityLevel');
+      expect(await adviceOf(pair)).not.toContain('affects you');
       await expectLastingHealth(pair);
     },
   );
 }
 
 // It is never upgraded, because it ends with its command.
-test('a temporary pair has no problem, and the newest defaults', { tags: ['long'] }, async () => {
+test('a temporary pair has no problem', { tags: ['long'] }, async () => {
   const { primary } = (await siteWith(TODAY, true)).shells;
-  const script = '"$@" problems --on primary && "$@" profiles show --json';
+  const script = '"$@" problems --on primary';
   const output = await primary.run(
     'pair',
     '--temporary',
@@ -264,6 +255,5 @@ test('a temporary pair has no problem, and the newest defaults', { tags: ['long'
     process.execPath,
     TODAY,
   );
-  const [, shown = ''] = output.split('No open problems.');
-  expect(levelValuesIn(shown)).toEqual(NEWEST);
+  expect(output).toContain('No open problems.');
 });

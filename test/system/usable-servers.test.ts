@@ -82,11 +82,3 @@ test("a standby whose store can't be written ends PROTECTED without traffic, and
   await sh(`umount ${journal}`);
   await expect.poll(() => summaryOf(pair)).toMatch(/^PROTECTED/);
 });
-
-test('doctor recommends store.whenSlow until an operator has decided it', async () => {
-  const pair = await freshPair();
-  const doctor = async (...more: string[]) => (await pair.run('doctor --quick --on', 'primary', more)).output;
-  expect(await doctor()).toContain('store.whenSlow');
-  expect(await doctor('--set', 'compatibilityLevel=0')).not.toMatch(/store.whenSlow|affects you/);
-  expect(await doctor('--set', 'store.whenSlow=wait')).not.toContain('store.whenSlow');
-});

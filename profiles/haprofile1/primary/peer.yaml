@@ -2,8 +2,6 @@
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: primary
-# The level of defaults (docs/operate/apply.md). In a copy for a new pair, write 1.
-compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile1
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
@@ -44,19 +42,18 @@ log:
   file: haprofile1/primary/log/lockstep.log
 
 # Ports for clients, open while this server is active. The host 0.0.0.0 means all addresses.
-# auto: true if this trial's first start found the ports free. See `lockstep profiles show`.
 listeners:
   mqtt: { enabled: true, host: 127.0.0.1, port: 1883 }
   mqtts: { enabled: false, host: 127.0.0.1, port: 8883 }
   ws: { enabled: false, host: 127.0.0.1, port: 8083 }
   wss: { enabled: false, host: 127.0.0.1, port: 8084 }
-  amqp: { enabled: auto, host: 127.0.0.1, port: 5672 }
+  amqp: { enabled: true, host: 127.0.0.1, port: 5672 }
   amqps: { enabled: false, host: 127.0.0.1, port: 5671 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 5675 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5676 }
-  openwire: { enabled: auto, host: 127.0.0.1, port: 61616 }
+  openwire: { enabled: true, host: 127.0.0.1, port: 61616 }
   openwires: { enabled: false, host: 127.0.0.1, port: 61617 }
-  stomp: { enabled: auto, host: 127.0.0.1, port: 61613 }
+  stomp: { enabled: true, host: 127.0.0.1, port: 61613 }
   stomps: { enabled: false, host: 127.0.0.1, port: 61612 }
   stompws: { enabled: false, host: 127.0.0.1, port: 61614 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 61615 }

@@ -2,8 +2,6 @@
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: secondary
-# The level of defaults (docs/operate/apply.md). In a copy for a new pair, write 1.
-compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile1
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
@@ -44,19 +42,18 @@ log:
   file: haprofile1/secondary/log/lockstep.log
 
 # Ports for clients, open while this server is active. The host 0.0.0.0 means all addresses.
-# auto: true if this trial's first start found the ports free. See `lockstep profiles show`.
 listeners:
   mqtt: { enabled: true, host: 127.0.0.1, port: 1884 }
   mqtts: { enabled: false, host: 127.0.0.1, port: 8884 }
   ws: { enabled: false, host: 127.0.0.1, port: 8085 }
   wss: { enabled: false, host: 127.0.0.1, port: 8086 }
-  amqp: { enabled: auto, host: 127.0.0.1, port: 5673 }
+  amqp: { enabled: true, host: 127.0.0.1, port: 5673 }
   amqps: { enabled: false, host: 127.0.0.1, port: 5674 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 5677 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 5678 }
-  openwire: { enabled: auto, host: 127.0.0.1, port: 61626 }
+  openwire: { enabled: true, host: 127.0.0.1, port: 61626 }
   openwires: { enabled: false, host: 127.0.0.1, port: 61627 }
-  stomp: { enabled: auto, host: 127.0.0.1, port: 61623 }
+  stomp: { enabled: true, host: 127.0.0.1, port: 61623 }
   stomps: { enabled: false, host: 127.0.0.1, port: 61622 }
   stompws: { enabled: false, host: 127.0.0.1, port: 61624 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 61625 }

@@ -2,8 +2,6 @@
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: primary
-# The level of defaults (docs/operate/apply.md). In a copy for a new pair, write 1.
-compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile2
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
@@ -44,19 +42,18 @@ log:
   file: haprofile2/primary/log/lockstep.log
 
 # Ports for clients, open while this server is active. The host 0.0.0.0 means all addresses.
-# auto: true if this trial's first start found the ports free. See `lockstep profiles show`.
 listeners:
   mqtt: { enabled: true, host: 127.0.0.1, port: 2883 }
   mqtts: { enabled: false, host: 127.0.0.1, port: 9883 }
   ws: { enabled: false, host: 127.0.0.1, port: 9083 }
   wss: { enabled: false, host: 127.0.0.1, port: 9084 }
-  amqp: { enabled: auto, host: 127.0.0.1, port: 6672 }
+  amqp: { enabled: true, host: 127.0.0.1, port: 6672 }
   amqps: { enabled: false, host: 127.0.0.1, port: 6671 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 6675 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 6676 }
-  openwire: { enabled: auto, host: 127.0.0.1, port: 62616 }
+  openwire: { enabled: true, host: 127.0.0.1, port: 62616 }
   openwires: { enabled: false, host: 127.0.0.1, port: 62617 }
-  stomp: { enabled: auto, host: 127.0.0.1, port: 62613 }
+  stomp: { enabled: true, host: 127.0.0.1, port: 62613 }
   stomps: { enabled: false, host: 127.0.0.1, port: 62612 }
   stompws: { enabled: false, host: 127.0.0.1, port: 62614 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 62615 }

@@ -2,8 +2,6 @@
 # Other keys have defaults: `lockstep profiles show` prints and explains all. Relative paths start
 # at LOCKSTEP_HOME (default: run/). Names such as LockFile in the comments are those of Fiorano.
 server: secondary
-# The level of defaults (docs/operate/apply.md). In a copy for a new pair, write 1.
-compatibilityLevel: auto
 pair: # the same on both servers
   name: haprofile2
   secret: shipped-with-lockstep-change-me # public: replace it for two machines
@@ -44,19 +42,18 @@ log:
   file: haprofile2/secondary/log/lockstep.log
 
 # Ports for clients, open while this server is active. The host 0.0.0.0 means all addresses.
-# auto: true if this trial's first start found the ports free. See `lockstep profiles show`.
 listeners:
   mqtt: { enabled: true, host: 127.0.0.1, port: 2884 }
   mqtts: { enabled: false, host: 127.0.0.1, port: 9884 }
   ws: { enabled: false, host: 127.0.0.1, port: 9085 }
   wss: { enabled: false, host: 127.0.0.1, port: 9086 }
-  amqp: { enabled: auto, host: 127.0.0.1, port: 6673 }
+  amqp: { enabled: true, host: 127.0.0.1, port: 6673 }
   amqps: { enabled: false, host: 127.0.0.1, port: 6674 }
   amqpws: { enabled: false, host: 127.0.0.1, port: 6677 }
   amqpwss: { enabled: false, host: 127.0.0.1, port: 6678 }
-  openwire: { enabled: auto, host: 127.0.0.1, port: 62626 }
+  openwire: { enabled: true, host: 127.0.0.1, port: 62626 }
   openwires: { enabled: false, host: 127.0.0.1, port: 62627 }
-  stomp: { enabled: auto, host: 127.0.0.1, port: 62623 }
+  stomp: { enabled: true, host: 127.0.0.1, port: 62623 }
   stomps: { enabled: false, host: 127.0.0.1, port: 62622 }
   stompws: { enabled: false, host: 127.0.0.1, port: 62624 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 62625 }

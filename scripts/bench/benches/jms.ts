@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClientProcess } from '../../../test/support/processes/client-process.ts';
-import { newPairSettings } from '../../../test/support/processes/releases.ts';
 import type { Bench } from '../bench.ts';
 import { barePair } from '../baseline/bare.ts';
 import { startedAmqpPair, type Subject } from '../brokers.ts';
@@ -21,8 +20,8 @@ const SHAPES = [null, 10].flatMap((batch) =>
   [1, 16].map((producers) => ({ producers, batch, window: 1, payload: 256 })),
 );
 const LISTENERS = 16;
-/** Earlier commits may not know this setting of new pairs. */
-const NEW_PAIR = ['queueSettings={"*": {directDelivery: true}}'];
+/** The last release has another default. */
+const DIRECT_DELIVERY = ['queueSettings={"*": {directDelivery: true}}'];
 
 type Shape = (typeof SHAPES)[number];
 type Library = Readonly<{
@@ -56,10 +55,7 @@ export const jms: Bench = {
   },
   async run(session) {
     session.environment = slowSyncs(session.number('sync'));
-    const settings =
-      session.program === null ? NEW_PAIR : await newPairSettings(session.program).catch(() => []);
-    const hasDirectDelivery = settings.some((one) => one.includes('directDelivery'));
-    const pair = await startedAmqpPair(session, hasDirectDelivery ? NEW_PAIR : []);
+    const pair = await startedAmqpPair(session, DIRECT_DELIVERY);
     const floor = throughputPoint(session, await barePair(session), SINGLE);
     await session.warmedUp([{ ...floor, name: 'floor: 1×1 send' }, ...shapePoints(session, pair)]);
     await session.alternate([

@@ -5,8 +5,8 @@ import { readFromActive, type Servers } from '../access/active-server.ts';
 
 const UNKNOWN = warningFinding(
   'clients',
-  "Can't determine how long the connected clients would wait after a power cut: no server is active, or the active one is unreachable or runs an older release.",
-  'Run lockstep doctor on the machine of the active server. If its release is older, upgrade it first.',
+  "Can't determine how long the connected clients would wait after a power cut: no server is active, or the active one is unreachable.",
+  'Run lockstep doctor on the machine of the active server.',
 );
 
 export async function clientWaitFindings(servers: Servers): Promise<ServerFinding[]> {

@@ -14,14 +14,12 @@ type ApplyOptions = TargetOptions &
   Readonly<Record<'yes' | 'dryRun' | 'restart' | 'alone' | 'overwrite' | 'json', boolean>>;
 type Report = Extract<ResponseOf<'POST /apply'>, { kind: 'done' }>;
 
-const IF_OLD = 'upgrade it. Until then, edit both profiles and restart both servers, the standby first';
-
 export function addApplyCommand(program: Command): void {
   serverCommand(program, 'apply', 'apply the edits of the profile to both servers, without a restart')
     .option('--yes', 'do not ask before applying; this restarts no server', false)
     .option('--dry-run', 'only check and show the changes', false)
     .option('--restart', 'restart the servers if a setting needs it, the standby first', false)
-    .option('--alone', 'change only this server if the other one is away or has an older release', false)
+    .option('--alone', 'change only this server if the other one is away', false)
     .option(
       '--overwrite',
       "replace shared values in the other server's profile even if they may be newer",
@@ -34,7 +32,7 @@ export function addApplyCommand(program: Command): void {
       const { own, profile } = await serversOf(server, options);
       const request = async (shown?: Pick<Report, 'hash' | 'servers'>): Promise<Report | null> => {
         const body = { shown, isAlone: options.alone, overwrites: options.overwrite };
-        const found = await own.post('/apply', body, { ifOld: IF_OLD });
+        const found = await own.post('/apply', body);
         if (found.kind === 'done') return found;
         const isInvalid = found.code === 'LS_PROFILE_REFUSED';
         console.error(`${found.why}${isInvalid ? '' : ` [${found.code}]`}`);

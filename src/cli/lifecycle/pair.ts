@@ -10,12 +10,11 @@ import { Option, type Command } from 'commander';
 import { SERVERS, type ServerName } from '../../base/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { installPaths, type Profile } from '../../profile/index.ts';
-import { listeningAt } from '../../setup/index.ts';
-import { decideAutoValues } from '../decide-auto.ts';
 import { exitCode } from '../exit-codes.ts';
 import { commandText } from './command-prefix.ts';
 import { refuseForeignStore } from './data-owner.ts';
 import { pairHints } from './pair-hints.ts';
+import { otherShippedProfile } from './trial.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import type { ServerChoice } from './temporary/index.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
@@ -109,9 +108,6 @@ export function addPairCommand(program: Command): void {
 async function runPair(name: string, kind: string): Promise<number> {
   const target = { profile: name, kind, set: [] };
   for (const server of SERVERS) await refuseForeignStore(requestFor(server, target, 'look'));
-  const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
-  const requests = SERVERS.map((server) => requestFor(server, target, 'look'));
-  (await decideAutoValues(requests, isListening)).forEach(print);
   const profiles = await Promise.all(SERVERS.map((server) => savedProfileOf(server, target)));
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
@@ -160,9 +156,10 @@ async function reportExit(
       : '';
   print(`${profile.server} ${description}${rest}`);
   // Many people who try the shipped profile have another broker on port 1883.
-  if (code === exitCode('busy') && name === 'haprofile1')
+  const otherProfile = otherShippedProfile(name);
+  if (code === exitCode('busy') && otherProfile !== null)
     print(
-      `To use other ports, press Ctrl-C and run ${installPaths.isCheckout ? 'npm start --' : 'lockstep pair'} --profile haprofile2`,
+      `To use other ports, press Ctrl-C and run ${installPaths.isCheckout ? 'npm start --' : 'lockstep pair'} --profile ${otherProfile}`,
     );
 }
 

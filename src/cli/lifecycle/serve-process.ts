@@ -19,6 +19,8 @@ type ServeRequest = Readonly<{
   /** How the profile was loaded. */
   source: ProfileRequest;
   newPair: boolean;
+  /** For a shipped profile, the one with other ports. */
+  otherProfile?: string | null;
   /** Called when the server has its store and accepts commands. */
   onStarted?: () => void;
   /** Called when settings were applied that wait for the next start. */
@@ -59,7 +61,14 @@ export async function serve(request: ServeRequest, startupLines: readonly LogLin
   try {
     return await runUntilStopped(request, log);
   } catch (error) {
-    log.write(errorLine(error));
+    const line = errorLine(error);
+    const { otherProfile = null } = request;
+    if (line.code === 'LS_PORT_BUSY' && otherProfile !== null)
+      log.write({
+        ...line,
+        text: `${line.text}. For a trial with other ports, start both servers with --profile ${otherProfile}`,
+      });
+    else log.write(line);
     return exitCodeOf(error);
   } finally {
     await log.close();

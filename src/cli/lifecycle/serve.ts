@@ -21,7 +21,7 @@ import { platform } from '../../io/platform/index.ts';
 import { rememberResources, serverStart, waitToStart } from '../late-start/index.ts';
 import { loadProgram } from './load-program.ts';
 import { refuseForeignStore } from './data-owner.ts';
-import { prepareFreshTrial } from './trial.ts';
+import { otherShippedProfile, prepareFreshTrial } from './trial.ts';
 
 const OPEN_FILES_MIN = 64;
 
@@ -51,9 +51,6 @@ export function addServeCommand(program: Command): void {
       const profile = profileIn(checked, request.home);
       const startupLines = [
         ...openingLines(profile, request.file),
-        ...checked.auto
-          .filter(({ isUsual }) => !isUsual)
-          .map(({ text }): LogLine => ({ level: 'info', text })),
         ...caveatLines(),
         ...configured,
         ...warningsIn(checked.issues),
@@ -66,10 +63,11 @@ export function addServeCommand(program: Command): void {
         );
       // The next start may be that of the machine, and a new address or mount may be late then.
       const onPending = (): void => void rememberResources(start);
-      const code = await serve({ profile, source: request, newPair: options.newPair, onStarted, onPending }, [
-        ...startupLines,
-        ...securityLines,
-      ]);
+      const otherProfile = otherShippedProfile(options.profile);
+      const code = await serve(
+        { profile, source: request, newPair: options.newPair, otherProfile, onStarted, onPending },
+        [...startupLines, ...securityLines],
+      );
       // A call that hangs on the share must not keep the process running.
       process.exit(code);
     });

@@ -2,10 +2,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorText, otherServer, type ServerName } from '../../base/index.ts';
+import { errorText, type ServerName } from '../../base/index.ts';
 import { isLoopbackHost, snapshotOf, valueAt, type Profile } from '../../profile/index.ts';
-import { listeningAt } from '../../setup/index.ts';
-import { decideAutoValues } from '../decide-auto.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { requestFor, savedProfileOf, type TargetOptions } from '../target-options.ts';
@@ -21,6 +19,10 @@ export function isTrial(profile: Profile): boolean {
   return typeof file === 'string' && SHIPPED_LOCK.test(file) && isLoopbackHost(profile.peer.host);
 }
 
+/** Returns the shipped profile that has other ports than this one; null if this one is not shipped. */
+export const otherShippedProfile = (name: string): string | null =>
+  name === 'haprofile1' ? 'haprofile2' : name === 'haprofile2' ? 'haprofile1' : null;
+
 /** Leaves errors in the profile to the start itself. */
 async function trialProfile(server: ServerName, options: TargetOptions): Promise<Profile | null> {
   const profile = await savedProfileOf(server, options).catch(() => null);
@@ -32,7 +34,7 @@ export async function prepareTrial(server: ServerName, options: TargetOptions): 
   if (own !== null) await prepare(own, options);
 }
 
-/** For `lockstep serve`, where the start would otherwise be refused. A script that has prepared the home gets no further ports. */
+/** For `lockstep serve`, where the start would otherwise be refused. */
 export async function prepareFreshTrial(server: ServerName, options: TargetOptions): Promise<void> {
   const own = await trialProfile(server, options);
   if (own?.lock.kind === 'share' && !existsSync(dirname(own.lock.file)) && !existsSync(own.store.path))
@@ -42,15 +44,7 @@ export async function prepareFreshTrial(server: ServerName, options: TargetOptio
 async function prepare({ server, lock }: Profile, options: TargetOptions): Promise<void> {
   const own = requestFor(server, options, 'look');
   await refuseForeignStore(own);
-  const other = await savedProfileOf(otherServer(server), { ...options, set: [] }).catch(() => null);
-  const isListening = (host: string, port: number): Promise<boolean> => listeningAt(host)(port);
   try {
-    // If the stores were moved, it is unknown whether the other one is new.
-    if (other !== null && !options.set.some((set) => set.startsWith('store.'))) {
-      const requests = [own, requestFor(other.server, { ...options, set: [] }, 'look')];
-      for (const line of await decideAutoValues(requests, isListening)) console.log(line);
-    }
-    // This comes last, because the other server's `serve` takes the directory as a sign that all is decided.
     await mkdirRecursive(dirname(lock.file), mkdir);
   } catch (error) {
     throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(own.home, errorText(error)), exitCode('fault'));

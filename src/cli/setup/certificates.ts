@@ -106,9 +106,7 @@ const ownServer = () => (process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secon
 
 async function fingerprints(options: TargetOptions): Promise<string[]> {
   const found = await readFromBoth(ownServer(), options, (client) => client.get('/certificate'));
-  return SERVERS.map(
-    (server) => `${server.padEnd(9)}  ${found[server]?.fingerprint ?? 'not responding, or an older release'}`,
-  );
+  return SERVERS.map((server) => `${server.padEnd(9)}  ${found[server]?.fingerprint ?? 'not responding'}`);
 }
 
 async function copyKey(options: TargetOptions): Promise<string[]> {

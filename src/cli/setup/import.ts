@@ -1,8 +1,15 @@
 /** Creates profiles and a file of users and rules from the configuration of another broker. Changes nothing else. */
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errorText, pluralText, SERVERS, shellQuote, type ServerName } from '../../base/index.ts';
-import { readTextFile, parseYaml } from '../../profile/index.ts';
+import {
+  JMS_PROTOCOLS,
+  errorText,
+  pluralText,
+  SERVERS,
+  shellQuote,
+  type ServerName,
+} from '../../base/index.ts';
+import { readTextFile, parseYaml, put } from '../../profile/index.ts';
 import {
   accessText,
   setupErrors,
@@ -13,6 +20,7 @@ import {
   writeNewFiles,
   type ImportedBroker,
 } from '../../setup/index.ts';
+import { otherShippedProfile } from '../lifecycle/trial.ts';
 import { profileFile, savedProfileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 
 type ImportOptions = TargetOptions & Readonly<{ directory: string }>;
@@ -121,9 +129,13 @@ async function writeImport(
   );
 }
 
-/** Returns the values of a valid profile as they are written. */
+/** Returns the values of a valid profile as they are written, to which the import adds its own. */
 async function valuesOf(server: ServerName, options: TargetOptions): Promise<Record<string, unknown>> {
   await savedProfileOf(server, { ...options, set: [] });
   const { tree } = parseYaml(await readTextFile(profileFile(server, options)), '`server: primary`');
-  return { ...Object(tree) } as Record<string, unknown>; // The profile has just been loaded.
+  const values = { ...Object(tree) } as Record<string, unknown>; // The profile has just been loaded.
+  // A trial has every protocol, but the new pair must get only those of the other broker.
+  const unwanted = otherShippedProfile(options.profile) === null ? [] : JMS_PROTOCOLS;
+  for (const listener of unwanted) put(values, ['listeners', listener, 'enabled'], false);
+  return values;
 }

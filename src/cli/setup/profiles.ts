@@ -87,10 +87,7 @@ async function show(
   const validated = await validateProfile(request);
   const { kind, server, pair } = profileIn(validated, request.home);
   const { values } = validated.source;
-  const title = [
-    `The ${kind} server "${server}" of the pair ${pair.name}, with all keys.`,
-    ...validated.auto.map(({ text }) => text),
-  ].join(' ');
+  const title = `The ${kind} server "${server}" of the pair ${pair.name}, with all keys.`;
   const text = fullProfileText(title, options.secrets === true ? values : withoutSecrets(values));
   process.stdout.write(options.json ? `${jsonText(parse(text))}\n` : text);
   if (text !== fullProfileText(title, values))

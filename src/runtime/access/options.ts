@@ -64,9 +64,9 @@ export const accessOptions = {
     { relation: 'same' },
   ),
   jmsxUserId: choice(
-    'sender',
+    'login',
     ['sender', 'login'] as const,
-    'Origin of the JMSXUserID of a message. sender: it is what the sender says. login: the server sets it to the user who has logged in, like populateJMSXUserID in ActiveMQ. New pairs have login.',
+    'Origin of the JMSXUserID of a message. sender: it is what the sender says. login: the server sets it to the user who has logged in, like populateJMSXUserID in ActiveMQ.',
     { relation: 'same' },
   ),
   jmsxUserIdTrusted: list(

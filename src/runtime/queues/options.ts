@@ -17,7 +17,6 @@ import {
   isTopicFilter,
   list,
   named,
-  QUEUE_DEFAULTS,
   QUEUE_SETTINGS,
   queuePatternIssue,
   seconds,
@@ -173,9 +172,9 @@ export type AutoQueueOptions = ValuesOf<typeof autoQueueOptions>;
 
 export const durableSubscriptionOptions = {
   whenFull: choice(
-    'mqtt',
-    ['refuse', 'dropOldest', 'mqtt'] as const,
-    'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the message is refused, and no subscriber gets it. dropOldest: its oldest messages are dropped. mqtt: as `mqtt.queueWhenFull`.',
+    'refuse',
+    ['refuse', 'dropOldest'] as const,
+    'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the message is refused, and no subscriber gets it. dropOldest: its oldest messages are dropped.',
     SAME,
   ),
 } as const;
@@ -183,12 +182,6 @@ export const durableSubscriptionOptions = {
 export type DurableSubscriptionOptions = ValuesOf<typeof durableSubscriptionOptions>;
 
 export const AUTO_QUEUE_DEFAULTS = defaultsOf(autoQueueOptions) as AutoQueueOptions; // Made from the same options.
-
-/** Returns a queue as releases before 0.5.0 have it in their profile. */
-export function withReleasedDefaults(queue: QueueOptions[string]): QueueOptions[string] {
-  const { messagesMax, sizeMax, whenFull, failuresMax } = QUEUE_DEFAULTS;
-  return { messagesMax, sizeMax, whenFull, failuresMax, ...queue };
-}
 
 export type QueueIssue = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
 

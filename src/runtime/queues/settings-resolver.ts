@@ -38,7 +38,7 @@ import { ownSettingsText, type SomeSettings } from './stored-settings.ts';
 /** The objects with the options get new values while the server runs. */
 export type SettingsResolverDeps = Readonly<{
   autoQueues: Pick<AutoQueueOptions, 'limits'>;
-  mqtt: Pick<MqttOptions, 'queueMessagesMax' | 'queueSizeMax' | 'queueWhenFull'>;
+  mqtt: Pick<MqttOptions, 'queueMessagesMax' | 'queueSizeMax'>;
   durableSubscriptions?: DurableSubscriptionOptions;
   patterns: () => QueuePatterns;
   hasQueue?: (name: string) => boolean;
@@ -206,16 +206,15 @@ export class SettingsResolver {
 
   #mqttLayers({ origin }: ClientQueue): Layer[] {
     if (origin !== 'subscription' && origin !== 'temporary') return [];
-    const { queueMessagesMax, queueSizeMax, queueWhenFull } = this.#deps.mqtt;
-    const { whenFull = 'mqtt' } = this.#deps.durableSubscriptions ?? {};
+    const { queueMessagesMax, queueSizeMax } = this.#deps.mqtt;
+    const { whenFull = 'refuse' } = this.#deps.durableSubscriptions ?? {};
     return [
       {
         source: 'durableSubscriptions.whenFull',
-        values: origin === 'temporary' || whenFull === 'mqtt' ? {} : { whenFull },
+        values: origin === 'temporary' ? {} : { whenFull },
       },
       { source: 'mqtt.queueMessagesMax', values: { messagesMax: queueMessagesMax } },
       { source: 'mqtt.queueSizeMax', values: { sizeMax: queueSizeMax } },
-      { source: 'mqtt.queueWhenFull', values: origin === 'temporary' ? {} : { whenFull: queueWhenFull } },
     ];
   }
 }

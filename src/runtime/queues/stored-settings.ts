@@ -6,7 +6,7 @@ import {
   type QueueSettingValues,
 } from '../../base/index.ts';
 import { isDeadLetterQueue, settingsOf, withSettings, type DeclaredQueue } from '../../core/broker/index.ts';
-import { withReleasedDefaults, withVirtualTopics, type QueueOptions, type QueueSections } from './options.ts';
+import { withVirtualTopics, type QueueOptions, type QueueSections } from './options.ts';
 
 export type SomeSettings = Partial<QueueSettingValues>;
 
@@ -47,7 +47,8 @@ const asStored = (text: string): string => Buffer.from(text).toString();
 export const queuesFrom = (queues: QueueOptions): readonly DeclaredQueue[] =>
   Object.entries(queues).map(([name, given]) => {
     // In a profile, a dead-letter queue has the defaults of an ordinary one.
-    const own = isDeadLetterQueue(name) ? withReleasedDefaults(given) : given;
+    const { messagesMax, sizeMax, whenFull, failuresMax } = QUEUE_DEFAULTS;
+    const own = isDeadLetterQueue(name) ? { messagesMax, sizeMax, whenFull, failuresMax, ...given } : given;
     const queue = plainQueue(asStored(name), given.from.map(asStored));
     return withSettings(
       { ...queue, terms: { ownSettings: ownSettingsText(own) } },

@@ -216,7 +216,7 @@ export class ServerCore {
   #hasImpliedPatterns: boolean;
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   readonly #autoQueues: AutoQueueOptions;
-  readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'mqtt' };
+  readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'refuse' };
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */

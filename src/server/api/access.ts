@@ -4,7 +4,6 @@
  */
 import { requireMemory } from './require-memory.ts';
 import * as z from 'zod';
-import { lostRights } from '../clients/lost-rights.ts';
 import {
   AdminError,
   adminErrors,
@@ -70,7 +69,7 @@ const FIRST_MAX = 1_000;
 export const accessEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists users and access rules.',
-  query: { first: `only this many users and rules, up to ${FIRST_MAX}`, lost: '`yes`: also `lostRights`' },
+  query: { first: `only this many users and rules, up to ${FIRST_MAX}` },
   responseSchema: z.object({
     isServing: z.boolean(),
     counts: z
@@ -89,9 +88,6 @@ export const accessEndpoint = endpoint({
       .describe(
         'The listed rules that probably cover something else than intended. Absent in older releases.',
       ),
-    lostRights: listOf(z.string())
-      .optional()
-      .describe('Up to 20 permissions that clients had with earlier releases, and no longer have.'),
   }),
   handle: async (server, _, { query }) => {
     const { pair, profile, clock } = server;
@@ -114,7 +110,7 @@ export const accessEndpoint = endpoint({
       users: await turnsOf(clock).run(userRows(access, max)),
       rules,
       warnings,
-      ...(query.get('lost') === 'yes' && { lostRights: await turnsOf(clock).run(lostRights(server)) }),
+      ...(query.get('lost') === 'yes' && { lostRights: [] }),
     };
   },
 });

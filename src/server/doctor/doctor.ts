@@ -4,7 +4,13 @@
  */
 import { dirname } from 'node:path';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import { otherServer, type Clock, type ServerName, type MemoryReport } from '../../base/index.ts';
+import {
+  LAST_RELEASE,
+  otherServer,
+  type Clock,
+  type ServerName,
+  type MemoryReport,
+} from '../../base/index.ts';
 import {
   caKeyFinding,
   clockFinding,
@@ -42,6 +48,7 @@ import {
 } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
+import { comparableValues } from '../settings/last-release.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LineTest } from './line-test.ts';
@@ -71,7 +78,10 @@ export type DoctorDeps = Readonly<{
   clock: Clock;
 }>;
 
-type DoctorRequest = Readonly<{ about: 'clock' | 'half' | 'hold' } | { about: 'release'; name: string }>;
+/** The last release sends no `version`. */
+type DoctorRequest = Readonly<
+  { about: 'clock' | 'hold' } | { about: 'half'; version?: string } | { about: 'release'; name: string }
+>;
 
 export class Doctor {
   readonly #deps: DoctorDeps;
@@ -97,7 +107,7 @@ export class Doctor {
         const { findings, witness } = await this.#checkMachine(false);
         return {
           version,
-          says: effectiveValuesOf(this.#inEffect()),
+          says: this.#valuesFor(request.version),
           findings: [...findings, await this.#checkAdminReach()],
           witness,
           pauses: pauses(),
@@ -136,7 +146,11 @@ export class Doctor {
     const clock = await this.#checkClocks();
     const [machine, response] = await Promise.all([
       this.#checkMachine(false),
-      this.#deps.rpc.request(SUBJECT, { about: 'half' } satisfies DoctorRequest, MACHINE_CHECK_MS),
+      this.#deps.rpc.request(
+        SUBJECT,
+        { about: 'half', version: this.#deps.version } satisfies DoctorRequest,
+        MACHINE_CHECK_MS,
+      ),
     ]);
     const theirs =
       response.kind === 'silent' && (await this.#hasWrongSecret())
@@ -267,7 +281,10 @@ export class Doctor {
         says: EffectiveValues;
         version: string;
       }; // From `#handle` of the other server, which has authenticated itself.
-      return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
+      return {
+        findings,
+        pairFindings: [...this.#compareProfiles(says, version), this.#compareReleases(version)],
+      };
     }
     const todo = `${isRunning ? 'It is running, so check its log and the line' : 'Start it if it is stopped, or check its log and the line'}. Then run lockstep doctor again.`;
     const finding =
@@ -295,9 +312,15 @@ export class Doctor {
         );
   }
 
-  #compareProfiles(theirs: EffectiveValues): Finding[] {
+  /** Returns the values that a server of this release can compare with its own. */
+  #valuesFor(version: string = LAST_RELEASE): EffectiveValues {
+    const values = effectiveValuesOf(this.#inEffect());
+    return version === LAST_RELEASE ? comparableValues(values, this.#deps.running.current) : values;
+  }
+
+  #compareProfiles(theirs: EffectiveValues, version: string): Finding[] {
     const profile = this.#inEffect();
-    const mine = effectiveValuesOf(profile);
+    const mine = this.#valuesFor(version);
     const wrong = [
       ...pairMismatches(mine, theirs).map((mismatch) => ({
         ...mismatch,

@@ -2,6 +2,7 @@
  * Keeps the settings that this server has applied, and compares them with its file and with those of the other
  * server.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/index.ts';
 import type { ProfileReport } from '../../core/verdict/index.ts';
 import {
@@ -11,11 +12,13 @@ import {
   profileOfSnapshot,
   snapshotOf,
   type Profile,
+  type ProfileKey,
   type ProfileSnapshot,
   type RunningProfile,
 } from '../../profile/index.ts';
 import type { ServerSettings } from './apply-draft.ts';
 import { sharedKeys } from './apply-plan.ts';
+import { isComparable, LEVEL_KEY } from './last-release.ts';
 import type { SettingsHistory } from './settings-history.ts';
 
 const KEYS_MAX = 20;
@@ -32,6 +35,7 @@ export type AppliedSettingsDeps = Readonly<{
   read: () => Promise<ProfileSnapshot>;
   /** Identifies the process of the other server; null while it is not connected. */
   peerId: () => string | null;
+  hasOlderPeer: () => boolean;
   /** Sends this server's digests, and returns those of the other one; null if it is not responding. */
   exchange: (own: SharedDigests) => Promise<SharedDigests | null>;
 }>;
@@ -43,7 +47,7 @@ export class AppliedSettings {
   #file: ProfileSnapshot | string;
   #reads = 0;
   #digests: SharedDigests | null = null;
-  #peer: Readonly<{ id: string; digests: SharedDigests }> | null = null;
+  #peer: Readonly<{ id: string; digests: SharedDigests; level: string | undefined }> | null = null;
   /** The other server's process that has this server's current digests. */
   #informed: string | null = null;
   /** Computed at the first request after a change. */
@@ -71,8 +75,18 @@ export class AppliedSettings {
 
   /** Returns true if the other server had another value for this shared key when it last reported. */
   differs(key: string): boolean {
-    const theirs = this.#peer?.digests[key];
+    const theirs = this.#comparable(this.#peer?.digests ?? {})[key];
     return theirs !== undefined && theirs.applied !== this.#ownDigests()[key]?.applied;
+  }
+
+  /** The digest of `LEVEL_KEY` on the other server; undefined unless that has the last release, and has sent it. */
+  get peerLevel(): string | undefined {
+    return this.#peer?.id === this.#deps.peerId() ? this.#peer.level : undefined;
+  }
+
+  /** Returns false if the other server would misread this key's value in one of these profiles. */
+  canShare(key: ProfileKey, ...snapshots: readonly ProfileSnapshot[]): boolean {
+    return !this.#deps.hasOlderPeer() || snapshots.every((one) => isComparable(key, one, this.peerLevel));
   }
 
   /** Returns null if the file, this server and the other one agree. */
@@ -113,20 +127,27 @@ export class AppliedSettings {
   async compare(): Promise<void> {
     const id = this.#deps.peerId();
     if (id === null || id === this.#informed) return;
-    const own = this.#ownDigests();
+    const own = this.#comparable(this.#ownDigests());
     const theirs = await this.#deps.exchange(own);
     if (theirs === null || id !== this.#deps.peerId()) return;
-    this.receive(theirs);
-    if (own === this.#digests) this.#informed = id;
+    if (isDeepStrictEqual(own, this.receive(theirs))) this.#informed = id;
   }
 
   /** Takes the other server's digests, and returns this server's. */
   receive(digests: SharedDigests): SharedDigests {
-    const [id, own] = [this.#deps.peerId(), this.#ownDigests()];
-    this.#peer = id === null ? null : { id, digests };
+    const id = this.#deps.peerId();
+    this.#peer = id === null ? null : { id, digests, level: digests[LEVEL_KEY]?.applied };
     this.history.agree(this.#appliedValues().filter(([key, digest]) => digests[key]?.applied === digest));
     this.#report = null;
-    return own;
+    return this.#comparable(this.#ownDigests());
+  }
+
+  #comparable(digests: SharedDigests): SharedDigests {
+    const { running, applied } = this.#now;
+    const keys = new Set(
+      sharedKeys().flatMap((key) => (this.canShare(key, running, applied) ? [key.key] : [])),
+    );
+    return Object.fromEntries(Object.entries(digests).filter(([key]) => keys.has(key)));
   }
 
   #appliedValues(): [key: string, digest: string][] {
@@ -150,7 +171,7 @@ export class AppliedSettings {
       allChanges(before, after)
         .slice(0, KEYS_MAX)
         .map(({ path }) => path.join('.'));
-    const different = Object.entries(this.#peer?.digests ?? {}).flatMap(([key, theirs]) => {
+    const different = Object.entries(this.#comparable(this.#peer?.digests ?? {})).flatMap(([key, theirs]) => {
       const own = this.#ownDigests()[key] ?? theirs;
       return own.running === theirs.running && own.applied === theirs.applied ? [] : [key];
     });

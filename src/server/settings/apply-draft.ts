@@ -10,7 +10,6 @@ import {
   isFatalIssue,
   leafChanges,
   leavesOf,
-  LEVEL_KEY,
   nextRunning,
   parseYaml,
   profileErrors,
@@ -152,11 +151,7 @@ export async function withValues(
 ): Promise<Readonly<{ after: CheckedText; encoded: Uint8Array | null }>> {
   const { file } = request;
   const old = decodeText(bytes);
-  // The level comes first, so that the file gets only the values that differ from its defaults.
-  const level = values[LEVEL_KEY];
-  const base = level === undefined ? old : writeLeaves(old, before.snapshot, { [LEVEL_KEY]: level }).text;
-  const present = base === old ? before : await checkText({ ...request, purpose: 'look' }, base);
-  const { text, wanted } = writeLeaves(base, before.snapshot, values, present.snapshot);
+  const { text, wanted } = writeLeaves(old, before.snapshot, values);
   if (parseYaml(text, '').broken !== null)
     throw applyError('LS_APPLY_READ_ONLY', file, 'the change removes an anchor (&) that an alias (*) needs');
   const after = await checkText(request, text, validate);

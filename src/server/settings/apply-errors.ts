@@ -7,12 +7,6 @@ const applyErrors = {
     keys === ''
       ? `nothing was changed, because the ${other} has gone away since the changes were shown (${why}). Run lockstep apply again`
       : `nothing was changed, because the ${other} must get ${keys} too, and it is not responding (${why}). Start it, then run lockstep apply again. If it stays away, add --alone, and run lockstep apply once more when it is back`,
-  LS_APPLY_OLD: (other: ServerName, keys: string) =>
-    `nothing was changed, because the ${other} must get ${keys} too, and its release is older than 0.4.0. Upgrade it. Or make the same change in its profile and restart it while it is the standby; then run lockstep apply --alone here`,
-  LS_APPLY_LDAP: (other: ServerName) =>
-    `nothing was changed, because the release of the ${other} has no directory logins. Upgrade it first`,
-  LS_APPLY_LEVEL: (other: ServerName) =>
-    `nothing was changed, because the release of the ${other} does not know compatibilityLevel. Upgrade it first, or remove that key`,
   LS_APPLY_BUSY: (by: string) =>
     `nothing was changed, because ${by || 'another operator'} is applying a change at this moment. Try again when that is done`,
   LS_APPLY_CHANGED: (returned?: ServerName) =>

@@ -22,7 +22,7 @@ export type CheckedPart = Readonly<{
   warnings: readonly string[];
   /** True if settings wait for a restart afterwards, perhaps from an earlier apply. */
   needsRestart: boolean;
-  /** What the server opens at its next start. Absent on a machine of its own, and before 0.7.0. */
+  /** What the server opens at its next start. Absent on a machine of its own. */
   ports?: Readonly<{ machine: string; sockets: readonly PlannedSocket[] }> | undefined;
 }>;
 
@@ -47,12 +47,6 @@ export type ApplySteps = Readonly<{
 /** The other server can't take part. */
 export class PeerMissingError extends Error {
   override name = 'PeerMissingError';
-  readonly isOld: boolean;
-
-  constructor(why: string, isOld: boolean) {
-    super(why);
-    this.isOld = isOld;
-  }
 }
 
 /** Identifies a plan. `servers`: those that take part. */
@@ -129,14 +123,9 @@ async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = 
     const shared = plan.own.keys
       .filter((key) => sharedKeys().some((one) => one.key === key) || counterpartOf(key) !== null)
       .join(', ');
-    if (shared !== '' && !isAlone)
-      throw found.isOld
-        ? applyError('LS_APPLY_OLD', other, shared)
-        : applyError('LS_APPLY_AWAY', other, shared, found.message);
+    if (shared !== '' && !isAlone) throw applyError('LS_APPLY_AWAY', other, shared, found.message);
     warnings.push(
-      found.isOld
-        ? `The ${other} takes no part, because its release is older than 0.4.0.`
-        : `The ${other} takes no part, because it is not responding.${shared === '' ? '' : ' Run lockstep apply again when it is back.'}`,
+      `The ${other} takes no part, because it is not responding.${shared === '' ? '' : ' Run lockstep apply again when it is back.'}`,
     );
   }
   const members = SERVERS.flatMap((server): Member[] => {

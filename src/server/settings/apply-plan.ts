@@ -1,14 +1,6 @@
 /** Plans an apply: decides for each key which server's file has the value to use, and which server must take it. */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import {
-  counterpartOf,
-  isShared,
-  LEVEL_DEFAULTS,
-  LEVEL_KEY,
-  profileKeys,
-  type Leaf,
-  type LeavesByKey,
-} from '../../profile/index.ts';
+import { counterpartOf, isShared, profileKeys, type Leaf, type LeavesByKey } from '../../profile/index.ts';
 import type { Origin } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { KeyHistory } from './settings-history.ts';
@@ -17,10 +9,7 @@ import type { KeyHistory } from './settings-history.ts';
 export type KeyState = Readonly<{
   file: string;
   applied: string;
-  /** The last value that both servers had applied. Releases before 0.7.0 forget it when they stop. */
-  agreed?: string | undefined;
-  /** Absent before 0.7.0. */
-  history?: KeyHistory | undefined;
+  history: KeyHistory;
   /** Also true if only a value that may differ between the servers was edited. */
   isEdited: boolean;
   origin?: Origin | undefined;
@@ -28,7 +17,13 @@ export type KeyState = Readonly<{
   leaves?: readonly Leaf[] | undefined;
 }>;
 
-export type Inspection = Readonly<{ file: string; hash: string; keys: Readonly<Record<string, KeyState>> }>;
+export type Inspection = Readonly<{
+  file: string;
+  hash: string;
+  keys: Readonly<Record<string, KeyState>>;
+  /** The keys that mean something else to the other server's release. Each server keeps its own values. */
+  unshared?: readonly string[];
+}>;
 
 /** A change for the copy of the other server's profile. It is made only if the copy has one of the `former` digests. */
 export type CopyChange = Readonly<{ key: string; leaves: readonly Leaf[]; former: readonly string[] }>;
@@ -84,10 +79,6 @@ export function planApply(
   }
   planMail(own, other);
   planMail(other, own);
-  if (own.keys.has('ldap.servers') && !('ldap.servers' in theirs.keys) && hasValue(own, 'ldap.servers'))
-    throw applyError('LS_APPLY_LDAP', otherServer(me));
-  if (!(LEVEL_KEY in theirs.keys) && spreadsLevel(own, other))
-    throw applyError('LS_APPLY_LEVEL', otherServer(me));
   planLdapFiles(own, other);
   planLdapFiles(other, own);
   const missing = NEEDED_ON_BOTH.filter((key) => own.keys.has(key)).flatMap((key) =>
@@ -105,14 +96,6 @@ export function planApply(
   return { own: partOf(own, other), other: partOf(other, own), warnings };
 }
 
-/** Returns true if a level is being set, or if the other server would get its defaults as written values. */
-const spreadsLevel = (own: Side, other: Side): boolean =>
-  Number(own.found.keys[LEVEL_KEY]?.leaves?.[0]?.value) > 0 &&
-  (own.keys.has(LEVEL_KEY) ||
-    Object.keys(other.values).some((given) =>
-      LEVEL_DEFAULTS.some(({ key }) => `${key}.`.startsWith(`${given}.`)),
-    ));
-
 /** Returns the named entries of a section in a server's file, for example `addresses.site`. */
 const entriesOf = ({ keys }: Inspection, key: string): string[] => [
   ...new Set(keys[key]?.leaves?.map(({ path }) => path.slice(0, 2).join('.'))),
@@ -124,6 +107,13 @@ function planSharedKeys(me: ServerName, own: Side, other: Side, overwrites: bool
   const conflicts: Record<Conflict, string[]> = { edited: [], unknown: [] };
   for (const { key } of sharedKeys()) {
     const [mine, theirs] = [own.found.keys[key], other.found.keys[key]];
+    if (own.found.unshared?.includes(key) === true) {
+      if (own.keys.has(key))
+        warnings.push(
+          `${key} changes only on the ${me}, because the release of the ${otherServer(me)} has other defaults. Make the same change in its profile, and run lockstep apply there.`,
+        );
+      continue;
+    }
     // The other server's release may not know the key.
     if (mine === undefined || theirs === undefined) continue;
     const step = stepFor(mine, theirs, overwrites);
@@ -174,17 +164,10 @@ function stepFor(
  * had earlier may have been edited, or restored. So that value counts only if an operator has applied it.
  */
 function isNewer(one: KeyState, other: KeyState): boolean {
-  const [own, theirs] = [agreedValues(one, other), agreedValues(other, one)];
+  const [own, theirs] = [one.history.agreed, other.history.agreed];
   const isOtherUnchanged = (theirs.at(-1) ?? other.applied) === other.applied;
-  const isReturn = theirs.includes(one.applied) && one.history?.chosen !== one.applied;
+  const isReturn = theirs.includes(one.applied) && one.history.chosen !== one.applied;
   return isOtherUnchanged && own.includes(other.applied) && !isReturn;
-}
-
-/** An earlier release that has restarted knows none, and is taken to have had those of the other server. */
-function agreedValues(one: KeyState, other: KeyState): readonly string[] {
-  const known = ({ history, agreed }: KeyState): readonly string[] | undefined =>
-    history?.agreed ?? (agreed === undefined ? undefined : [agreed]);
-  return known(one) ?? known(other) ?? [];
 }
 
 /** Each server has its own mail server. One that has none gets the other's, because a trigger may need it. */
@@ -227,6 +210,9 @@ const partOf = (side: Side, other: Side | null): ApplyPart => ({
 /** Returns what changes in the profile of `other`, for its copy on the machine of `side`. */
 const copyChanges = (side: Side, other: Side): CopyChange[] =>
   Object.entries(other.found.keys).flatMap(([key, state]) => {
+    // The copy is read by the release of `side`.
+    if (!(key in side.found.keys) || [side, other].some(({ found }) => found.unshared?.includes(key)))
+      return [];
     // If this server catches up with a value, its machine has also missed that change of the copy.
     const own = side.keys.has(key) ? side.found.keys[key] : undefined;
     const missed = key in side.values || own?.file === state.file ? own : undefined;

@@ -18,6 +18,7 @@ import type { ApplyDraft } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { ApplySteps, ApplyTicket, CheckedPart } from './apply-pair.ts';
 import { sharedKeys, type ApplyPart, type Inspection, type KeyState } from './apply-plan.ts';
+import { LEVEL_KEY } from './last-release.ts';
 import { plannedSockets } from './listen-check.ts';
 import type { ProfileFile } from './profile-file.ts';
 import type { ProfileCall } from './profile-thread.ts';
@@ -61,7 +62,7 @@ export class LocalApply {
   /** `caller`: the server that runs the apply. */
   steps(caller: 'self' | 'peer'): ApplySteps {
     return {
-      inspect: () => this.#inspect(),
+      inspect: () => this.#inspect(caller),
       check: (part) => this.#check(part, caller),
       prepare: (ticket, part) => this.#prepare(ticket, part, caller === 'peer' ? this.#deps.peerId() : null),
       write: (ticket) => this.#write(ticket),
@@ -93,12 +94,14 @@ export class LocalApply {
     }
   }
 
-  async #inspect(): Promise<Inspection> {
+  async #inspect(caller: 'self' | 'peer'): Promise<Inspection> {
     const { file, settings } = this.#deps;
     const { path, hash, snapshot, origins } = await file.read();
     const { applied } = settings.now;
     const shared = new Set(sharedKeys());
-    const keys = profileKeys().map((key): [string, KeyState] => {
+    const unshared = profileKeys().filter((key) => !settings.canShare(key, snapshot));
+    const known = profileKeys().filter((key) => caller === 'self' || !unshared.includes(key));
+    const keys = known.map((key): [string, KeyState] => {
       const [leaves, history] = [leavesOf(snapshot, key), settings.history.of(key.key)];
       // Even the digest of a secret stays here, unless the other server must have it.
       const isHidden = isSecret(key.option) && !shared.has(key);
@@ -107,7 +110,6 @@ export class LocalApply {
         {
           file: isHidden ? '' : digestOf(key, leaves),
           applied: isHidden ? '' : digestOf(key, leavesOf(applied, key)),
-          agreed: history.agreed.at(-1),
           history,
           isEdited: settingChanges(key, applied, snapshot).length > 0,
           origin: origins[key.key],
@@ -115,7 +117,11 @@ export class LocalApply {
         },
       ];
     });
-    return { file: path, hash, keys: Object.fromEntries(keys) };
+    // The last release gives some keys only to a server that has a level. With its own, it finds no difference.
+    const { peerLevel: level } = settings;
+    if (level !== undefined)
+      keys.push([LEVEL_KEY, { file: level, applied: level, history: { agreed: [] }, isEdited: false }]);
+    return { file: path, hash, keys: Object.fromEntries(keys), unshared: unshared.map(({ key }) => key) };
   }
 
   async #check(part: ApplyPart, caller: 'self' | 'peer'): Promise<CheckedPart> {

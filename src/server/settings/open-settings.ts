@@ -1,5 +1,5 @@
 /** Opens the parts with which a running server applies changes of its profile, and watches its file. */
-import { otherServer, type Clock, type Random } from '../../base/index.ts';
+import { LAST_RELEASE, otherServer, type Clock, type Random } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import type { ProfileReport } from '../../core/verdict/index.ts';
 import { stat } from '../../io/side-process/index.ts';
@@ -55,12 +55,12 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
   const settings = new AppliedSettings({
     running,
     peerId,
+    hasOlderPeer: () => pair.peerHello?.release?.program === LAST_RELEASE,
     history: new SettingsHistory(deps.historyFile),
     onPending: deps.onPending,
     read: async () => (await file.read(running.current)).snapshot,
     exchange: async (own) => {
       const response = await rpc.request(DIGESTS_SUBJECT, own);
-      if (response.kind === 'unknown') return {};
       return response.kind === 'answered' ? (response.value as SharedDigests) : null; // Sent by the other server.
     },
   });
@@ -139,7 +139,7 @@ function peerSteps({ rpc, running }: SettingsDeps): ApplySteps {
   const call = async (step: keyof ApplySteps, args: readonly unknown[]): Promise<unknown> => {
     const timeoutMs = STEP_MS_MAX + (step === 'activate' ? serviceStopMsMax(running.current.services) : 0);
     const response = await rpc.request(APPLY_SUBJECT, { step, args } satisfies StepRequest, timeoutMs);
-    if (response.kind !== 'answered') throw new PeerMissingError(response.why, response.kind === 'unknown');
+    if (response.kind !== 'answered') throw new PeerMissingError(response.why);
     const result = response.value as StepResponse; // Sent by `runStep`.
     if (result.kind === 'refused') throw new SaveError(result.code, result.why);
     return result.value;

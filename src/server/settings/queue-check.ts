@@ -10,15 +10,13 @@ import {
 import { formatWarning } from '../../core/verdict/index.ts';
 import { readsQueues } from '../../features/forwards/core/index.ts';
 import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
-import { hasImpliedPatterns, type Profile } from '../../profile/index.ts';
+import type { Profile } from '../../profile/index.ts';
 import { featureOfQueues, profileQueues, queuesFrom, dropWarning } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { queueApiErrors } from '../errors.ts';
 import { SaveError } from './save-error.ts';
 
 const NAMED_MAX = 50;
-const LEVEL_WAITS =
-  'the queue settings of compatibilityLevel wait for a newer format of the stores. To get them, run lockstep store upgrade';
 
 /** Returns warnings. Throws `SaveError` if the new profile needs a format that the pair can't use now. */
 export function checkQueueChanges(
@@ -67,14 +65,12 @@ export function checkQueueChanges(
   });
   const more = drops.splice(NAMED_MAX).length;
   if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
-  const waits = hasImpliedPatterns(next) && !hasImpliedPatterns(before) && !formats.has('inheritedSettings');
-  return [...losses, ...drops, ...(raises ? [formatWarning(feature)] : waits ? [LEVEL_WAITS] : [])];
+  return [...losses, ...drops, ...(raises ? [formatWarning(feature)] : [])];
 }
 
 function featureOf(profile: Profile): Feature | null {
   const { queues, queueSettings, forwards } = profile;
   return (
-    featureOfQueues(queuesFrom(queues), queueSettings, hasImpliedPatterns(profile)) ??
-    (readsQueues(forwards) ? 'queueForwards' : null)
+    featureOfQueues(queuesFrom(queues), queueSettings) ?? (readsQueues(forwards) ? 'queueForwards' : null)
   );
 }

@@ -22,7 +22,7 @@ import { saveErrorFor } from './save-error.ts';
 export type PairChange = ProfileChange & Readonly<{ on: ServerName }>;
 type DraftResult = Pick<ProfileDraft, 'hash' | 'faults' | 'former' | 'sayings'> &
   Readonly<{
-    /** True for a running server whose release has `activate`. */
+    /** True for a running server. */
     canActivate?: boolean | undefined;
   }>;
 
@@ -84,7 +84,7 @@ export async function savePair(
   ];
   if (isTrial) return { kind: 'done', faults, notes: [] };
   const touched = drafts.filter((draft) => draft.changes.length > 0);
-  // A conflict shows the present values, and an older release includes those that can't be changed.
+  // A key that can't be changed is refused, whatever its present value is.
   const isFixed = faults.some(({ fault }) => fault.code === 'LS_PROFILE_FIXED');
   if (!isFixed && touched.some(({ on, found }) => found.hash !== hashes[on]))
     return conflict(touched, changes);

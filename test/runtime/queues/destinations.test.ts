@@ -235,7 +235,7 @@ describe('durable subscriptions', () => {
     const handle = server.handle(subscribing(server));
     server.commit(...numbered(3).map((text) => publish('t/1', text, { qos: 0 })));
     await server.run(200_000);
-    expect([server.textsIn(QUEUE), server.drops.of(QUEUE).full]).toEqual([['1', '2'], 1]);
+    expect([server.textsIn(QUEUE), server.drops.of(QUEUE).full]).toEqual([['0', '1'], 1]);
     handle.release();
     await server.run(105_000);
     expect([server.names, server.drops.of(QUEUE).full]).toEqual([[], 0]);

@@ -253,12 +253,10 @@ test('an edit after the plan, an invalid file and a new secret of the pair are r
 
 test('without the other server, only own keys are applied, unless the operator says so', async () => {
   const pair = await ApplyHarness.start();
-  pair.server('secondary').handlers.clear();
+  pair.kill('secondary');
   await pair.edit('primary', 'log: { level: warn }\n');
   expect(await pair.apply('primary')).toMatchObject({ changes: [{ key: 'log.level' }] });
   await pair.edit('primary', QUEUE);
-  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_OLD' });
-  pair.kill('secondary');
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_AWAY' });
   expect(await pair.apply('primary', { isAlone: true })).toMatchObject({ kind: 'done' });
   await pair.restart('secondary');

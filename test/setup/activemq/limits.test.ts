@@ -17,7 +17,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'A command or the profile is refused with its name, before any client depends on it.': `users rules memberships operators
     managedQueues familiesPerUser groupsPerUser patternsPerOperator userNameBytes groupNameBytes ruleFilterBytes rulePatternBytes
     access ldap amqp.xaRecoveryUsers`,
-  'It does not concern clients.': `compatibilityLevel enterprise store journal web log timing services addresses mail triggers
+  'It does not concern clients.': `enterprise store journal web log timing services addresses mail triggers
     forwards repositories swaps synchronisation`,
 };
 

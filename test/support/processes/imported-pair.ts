@@ -12,6 +12,7 @@ import { freshPair } from './traffic.ts';
 export async function importedPair(conf: string, kind: ListenerKind, sets: readonly string[] = []) {
   const [pair, first] = await Promise.all([freshPair(sets), freePorts(2)]);
   onTestFailed(() => console.log(`The pair's ports: ${first} and ${first + 1}`));
+  pair.usesListenersOfProfile = true;
   const made = join(pair.home, 'made');
   const command = [pair.hosts.primary.main, 'import', 'activemq', conf, '--directory', made];
   const { stdout } = await promisify(execFile)(process.execPath, command, { env: pair.environment });

@@ -8,6 +8,7 @@ import { connect, connectAsync } from 'mqtt';
 import { expect, onTestFinished } from 'vitest';
 import { projectDirectory } from '../../../src/profile/index.ts';
 import { scratchDirectory } from '../scratch-directory.ts';
+import { withoutJmsListeners } from '../shipped-profiles.ts';
 import { PairUnderTest, ServerUnderTest } from './pair.ts';
 
 const run = promisify(execFile);
@@ -56,7 +57,7 @@ export class NpmProject {
       const text = await readFile(file, 'utf8');
       await writeFile(
         file,
-        text.replace(/(?<=ort: )\d+/gi, (port) => String(shipped[port] ?? port)),
+        withoutJmsListeners(text).replace(/(?<=ort: )\d+/gi, (port) => String(shipped[port] ?? port)),
       );
     }
     return project;

@@ -8,7 +8,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
-import type { ServerName } from '../../../src/base/index.ts';
+import { JMS_PROTOCOLS, type ServerName } from '../../../src/base/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
 import { pairOptions, SHORT_TIMEOUTS, type StateName } from '../../../src/core/pair/index.ts';
 import { scaledTimeout } from '../timeout-scale.ts';
@@ -175,6 +175,8 @@ export class PairUnderTest {
   readonly servers: Partial<Record<ServerName, ServerUnderTest>> = {};
   /** Settings for only one server. They come last, so they have priority. */
   readonly serverSettings: Record<ServerName, string[]> = { primary: [], secondary: [] };
+  /** Otherwise AMQP, OpenWire and STOMP are off unless a test sets them, because the shipped profile has fixed ports. */
+  usesListenersOfProfile = false;
   readonly #sets: readonly string[];
   readonly #all: ServerUnderTest[] = [];
   readonly #statusClients = new Map<string, ServerClient>();
@@ -233,6 +235,7 @@ export class PairUnderTest {
       `peer.clientMqttsPort=${peer.mqtts}`,
       `peer.clientWsPort=${peer.ws}`,
       `peer.clientWssPort=${peer.wss}`,
+      ...(this.usesListenersOfProfile ? [] : JMS_PROTOCOLS.map((name) => `listeners.${name}.enabled=false`)),
       'gateway.port=9',
       'backchannel.dialInterval=50',
       ...Object.entries(TIMING_MS).map(([key, ms]) => `timing.${key}=${ms}`),

@@ -102,16 +102,6 @@ export async function releasedProgram(commit: string): Promise<string | null> {
   return main;
 }
 
-/** Returns the settings that a release gives a new pair, except for its listeners. `main`: its program; null for this checkout. */
-export async function newPairSettings(main: string | null): Promise<string[]> {
-  const script = `const { AUTO_KEYS } = await import('./src/profile/auto-values.ts');
-    for (const { key, value, listener } of AUTO_KEYS) if (!listener) console.log(key + '=' + value);`;
-  const { stdout } = await run(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script], {
-    cwd: main === null ? projectDirectory : join(main, '../../..'),
-  });
-  return stdout.trim().split('\n');
-}
-
 /**
  * The dependencies of the release. Uses those of this checkout if it has all of them in the same versions.
  */

@@ -2,7 +2,6 @@
 export const REASONS: Readonly<Record<string, readonly string[]>> = {
   'It is a time, a rate or a level, and limits nothing that is stored.': [
     ...[
-      'compatibilityLevel',
       'store.checkRate',
       'mqtt.connectionRateMax',
       'mqtt.qosMax',
@@ -135,6 +134,5 @@ export const NOT_OF_THE_PAIR: Readonly<Record<string, readonly string[]>> = {
   ],
   'It is a rate, a level or the size of a file.': [
     ...['store.checkRate', 'journal.segmentSize', 'mqtt.qosMax', 'timing.gatewayProbes', 'mail.perHourMax'],
-    'compatibilityLevel',
   ],
 };

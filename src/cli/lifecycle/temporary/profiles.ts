@@ -2,9 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
+import { JMS_PROTOCOLS, otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
 import {
-  AUTO_KEYS,
   counterpartOf,
   InvalidProfileError,
   isFatalIssue,
@@ -80,6 +79,6 @@ function valuesOf(
     ...Object.fromEntries(hosts.map(({ key }) => [key, HOST])),
     ...ports.portsOf(server),
     ...Object.fromEntries(peerPorts),
-    ...Object.fromEntries(AUTO_KEYS.map(({ key, value }) => [key, value])),
+    ...Object.fromEntries(JMS_PROTOCOLS.map((listener) => [`listeners.${listener}.enabled`, true])),
   };
 }

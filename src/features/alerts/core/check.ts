@@ -2,7 +2,7 @@
  * Checks that the options of each trigger are consistent, so that errors show up when a server starts and not when
  * an alert is due.
  */
-import type { Condition } from '../../../base/index.ts';
+import { isRetiredValue, type Condition } from '../../../base/index.ts';
 import { eventTypes, type EventField } from '../../../core/events/index.ts';
 import { meetsCondition } from './conditions.ts';
 import { neverFiresIssues, type QueueLimits } from './never-fires.ts';
@@ -115,7 +115,9 @@ function conditionIssues({ on, when, for: lasting }: Trigger, names: NamesByFiel
     const isNumeric = 'above' in condition || 'below' in condition;
     if (isNumeric && field.kind !== 'number')
       return [{ path, wanted: `one or more texts, because ${name} is not a number` }];
-    const never = unsatisfiableIssue(field, condition, names[name] ?? field.choices);
+    const isCurrent = (value: string): boolean => !isRetiredValue(`triggers.<name>.when.${name}`, value);
+    const current = 'anyOf' in condition ? { anyOf: condition.anyOf.filter(isCurrent) } : condition;
+    const never = unsatisfiableIssue(field, current, names[name] ?? field.choices);
     return never === null ? [] : [{ path, ...never, isWarning: true }];
   });
   return lasting > 0 && !isLasting

@@ -188,10 +188,3 @@ export type Forwards = Readonly<Record<string, Forward>>;
 
 export const enabledForwards = (forwards: Forwards): Forwards =>
   Object.fromEntries(Object.entries(forwards).filter(([, { enabled }]) => enabled));
-
-/** Leaves out unused keys, as the last release does, so that both servers get the same digest of their forwards. */
-export const withoutUnusedKeys = ({ enabled, amqp, fetch, ...others }: Forward): Partial<Forward> => ({
-  ...(enabled ? {} : { enabled }),
-  ...(Object.values({ ...amqp, ...fetch }).every((value) => value === '') ? {} : { amqp, fetch }),
-  ...others,
-});

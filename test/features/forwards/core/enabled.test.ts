@@ -2,12 +2,7 @@
 import { expect, test } from 'vitest';
 import { defaultsOf } from '../../../../src/base/index.ts';
 import { readsQueues } from '../../../../src/features/forwards/core/index.ts';
-import {
-  enabledForwards,
-  forwardsOption,
-  withoutUnusedKeys,
-  type Forward,
-} from '../../../../src/features/forwards/options.ts';
+import { enabledForwards, forwardsOption, type Forward } from '../../../../src/features/forwards/options.ts';
 import { forwardQueues } from '../../../../src/features/forwards/runtime/index.ts';
 
 test.each([true, false])(
@@ -23,7 +18,5 @@ test.each([true, false])(
     expect('site' in enabledForwards({ site })).toBe(enabled);
     expect(readsQueues({ site })).toBe(enabled);
     expect(forwardQueues({ site: { ...site, from: ['a/#'], limits } }).length > 0).toBe(enabled);
-    // The last release compares its forwards with these.
-    expect('enabled' in withoutUnusedKeys(site)).toBe(!enabled);
   },
 );

@@ -129,9 +129,9 @@ test('a message that is settled and not durable is journalled if a queue or a fo
   ]);
 });
 
-test('with mqtt.queueWhenFull refuse, a full subscription refuses the messages of both protocols', async () => {
+test('a full subscription refuses the messages of both protocols', async () => {
   const pair = await AmqpPair.start({
-    mqtt: { ...defaultMqtt, queueMessagesMax: 1, queueWhenFull: 'refuse' },
+    mqtt: { ...defaultMqtt, queueMessagesMax: 1 },
   });
   const client = await pair.connect({ ...NOT_JMS, containerId: 'shop' });
   await client.receiver('topic://t', DURABLE, { name: 'news' });

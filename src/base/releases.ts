@@ -1,0 +1,9 @@
+/** The releases that can share a pair. Source: PROTOCOL.md §2 Formats; CONTRIBUTING.md. */
+
+/** The only earlier release with which a server works in one pair. */
+export const LAST_RELEASE = '0.8.0';
+
+const numbersOf = (release: string): string => release.replace(/[-+].*/, '');
+
+export const isOlderRelease = (release: string, other: string): boolean =>
+  numbersOf(release).localeCompare(numbersOf(other), 'en', { numeric: true }) < 0;

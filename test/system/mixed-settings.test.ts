@@ -1,0 +1,104 @@
+/**
+ * The settings of a pair in which one server has the last release, whose defaults differ. Source: docs/operate/upgrade.md.
+ *
+ * @module-tag integration
+ */
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { shippedProfile } from '../support/shipped-profiles.ts';
+import { HttpReceiver } from './forwarding/http-receiver.ts';
+
+const PATTERNS = 'queueSettings: { "a.*": { failuresMax: 3 } }\n';
+const CHANGED_KEYS =
+  /whenSlow|whenFull|jmsxUserId|previews|redeliveryDelay|directDelivery|keepCompatibleWith/;
+
+/** `old`: the server with the last release. */
+async function mixedPair(main: string, old: ServerName, lines: string) {
+  const pair = await freshPair();
+  const directory = (name: ServerName): string => join(pair.home, `machine-${name}`);
+  const file = (name: ServerName): string => join(directory(name), name, 'peer.yaml');
+  for (const name of SERVERS) {
+    for (const server of SERVERS) {
+      await mkdir(join(directory(name), server), { recursive: true });
+      await writeFile(join(directory(name), server, 'peer.yaml'), (await shippedProfile(server)) + lines);
+    }
+    const environment = { LOCKSTEP_PROFILE: directory(name) };
+    pair.hosts[name] = { ...pair.hosts[name], environment, ...(name === old && { main }) };
+  }
+  const text = (name: ServerName): Promise<string> => readFile(file(name), 'utf8');
+  const run = async (command: string, name: ServerName, ...flags: string[]): Promise<string> =>
+    (await pair.run(command, name, ['--profile', directory(name), ...flags])).output;
+  const differences = (): Promise<unknown[]> =>
+    Promise.all(SERVERS.map(async (name) => (await pair.status(name))?.profile?.different ?? []));
+  /** An apply ends only after the servers have compared their settings. */
+  const apply = async (name: ServerName, before: string, after: string): Promise<string> => {
+    expect(await text(name)).toContain(before);
+    await writeFile(file(name), (await text(name)).replace(before, after));
+    const output = await run('apply', name, '--yes');
+    expect(output).toContain('Applied');
+    return output;
+  };
+  await pair.startBoth();
+  return { pair, text, run, apply, differences };
+}
+
+const CASES = [
+  { old: 'primary', level: 'compatibilityLevel: 1\n', patterns: '', tags: [] },
+  { old: 'secondary', level: '', patterns: PATTERNS, tags: [] },
+  { old: 'secondary', level: 'compatibilityLevel: 1\n', patterns: PATTERNS, tags: ['long'] },
+  { old: 'primary', level: '', patterns: '', tags: ['long'] },
+  { old: 'primary', level: 'compatibilityLevel: 0\n', patterns: PATTERNS, tags: ['long'] },
+  { old: 'secondary', level: 'compatibilityLevel: 0\n', patterns: '', tags: ['long'] },
+] as const;
+
+for (const { old, level, patterns, tags } of CASES)
+  test(
+    `with the last release as the ${old} and ${JSON.stringify(level + patterns)}, only written values are compared and copied`,
+    { tags: [...tags] },
+    async ({ skip }) => {
+      const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+      const receiver = await HttpReceiver.start();
+      const forwards = `forwards: { site: { from: plant/#, to: "${receiver.address}" } }\n`;
+      const lines = `${level}${patterns}${forwards}queues: { orders: { messagesMax: 500 } }\n`;
+      const { pair, text, run, apply, differences } = await mixedPair(main, old, lines);
+      const now = otherServer(old);
+
+      await apply(old, 'messagesMax: 500', 'messagesMax: 600');
+      await apply(now, 'messagesMax: 600', 'messagesMax: 700');
+      expect(await text(old)).toContain('messagesMax: 700');
+      for (const [n, name] of SERVERS.entries()) {
+        await run(`profiles set mqtt.topicLevelsMax=${70 + n} --on`, name);
+        expect(await text(otherServer(name))).toContain(`topicLevelsMax: ${70 + n}`);
+        expect(await run('apply', name, '--yes', '--overwrite')).not.toMatch(CHANGED_KEYS);
+        expect(await run('doctor --all --on', name)).toContain('The profiles of the two servers match.');
+      }
+      if (patterns !== '') {
+        const output = await apply(now, 'failuresMax: 3', 'failuresMax: 4');
+        const isCopied = !level.includes('1');
+        expect([(await text(old)).includes('failuresMax: 4'), output.includes('changes only on')]).toEqual([
+          isCopied,
+          !isCopied,
+        ]);
+      }
+      // At level 1, the last release hands over a default that is written out.
+      await apply(old, 'messagesMax: 700', 'messagesMax: 1000000');
+      expect(await differences()).toEqual([[], []]);
+      for (const name of SERVERS) {
+        expect(await text(name)).not.toMatch(CHANGED_KEYS);
+        expect(await text(name)).toContain(level);
+        const health = `http://127.0.0.1:${pair.ports[name].admin}/health/problems`;
+        await expect.poll(async () => (await fetch(health)).status).toBe(200);
+      }
+      expect(await run('doctor --quick --on', now)).toMatch(
+        level.includes('1') ? /^(?![^]*whenSlow)/ : /whenSlow/,
+      );
+
+      await apply(now, 'admin: #', 'admin:\n  previews: show\n  #');
+      expect(await differences()).toEqual([[], []]);
+      expect((await text(old)).includes('previews: show')).toBe(level.includes('1'));
+    },
+  );
