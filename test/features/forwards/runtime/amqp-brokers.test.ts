@@ -63,6 +63,20 @@ async function sendingTo(
   return { sites, pair, broker, taken, bodies };
 }
 
+test('each connection of a sender has its own container ID, so an old pair drops no message as a repeat', async () => {
+  const containers: unknown[] = [];
+  const { sites, pair } = await sendingTo(() => ({ connection, delivery }) => {
+    containers.push(connection.container_id);
+    delivery?.accept();
+  });
+  await pair.fill('Q', 'one');
+  await sites.until(() => containers.length === 1);
+  for (const stream of sites.streams) stream.end();
+  await pair.fill('Q', 'two');
+  await sites.until(() => containers.length > 1);
+  expect(new Set(containers).size).toBe(2);
+});
+
 test('messages wait in order while the broker does not take them, and the status says why', async () => {
   let answer: Answer | null = nothing;
   const { sites, pair, bodies } = await sendingTo(() => answer, RABBITMQ);
