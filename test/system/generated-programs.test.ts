@@ -133,8 +133,8 @@ test('programs observe the same as with ActiveMQ and the last release, and keep 
   const [setting, release] = await Promise.all([start(), lastRelease()]);
   const programs = await compareAll(setting, release, 'openwire', seedsUpTo(20));
   const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(20));
+  const xa = await compareAll(setting, release, 'xa', seedsUpTo(8));
   await release?.pair.end();
-  const xa = await compareAll(setting, null, 'xa', seedsUpTo(8));
   expectNone([
     ...programs.failures,
     ...conversations.failures,
@@ -163,9 +163,14 @@ test('300 programs keep the rules through a cut, a switchover or a kill', { tags
   expectNone(await runWithFaults(await start(), seedsUpTo(300), []));
 });
 
-test('60 XA programs observe the same as with ActiveMQ', { tags: ['long'] }, async () => {
-  expectNone((await compareAll(await start(), null, 'xa', seedsUpTo(60))).failures);
-});
+test(
+  '60 XA programs observe the same as with ActiveMQ and the last release',
+  { tags: ['long'] },
+  async () => {
+    const [setting, release] = await Promise.all([start(), lastRelease()]);
+    expectNone((await compareAll(setting, release, 'xa', seedsUpTo(60))).failures);
+  },
+);
 
 test('120 XA programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
   expectNone(await runWithFaults(await start(), [], seedsUpTo(120)));

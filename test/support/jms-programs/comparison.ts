@@ -61,9 +61,8 @@ async function runAll(driver: Driver, program: readonly Step[], ports: Ports, qu
 export const compareProgram = (driver: Driver, seed: number, ports: Ports): Promise<Comparison> =>
   compareSteps(driver, `seed ${seed}`, comparedProgram(seed), ports);
 
-/** The last release has no XA. */
-export const compareXaProgram = (driver: Driver, seed: number, { ours }: Ports): Promise<Comparison> =>
-  compareSteps(driver, `XA seed ${seed}`, xaProgram(seed), { ours, release: null });
+export const compareXaProgram = (driver: Driver, seed: number, ports: Ports): Promise<Comparison> =>
+  compareSteps(driver, `XA seed ${seed}`, xaProgram(seed), ports);
 
 async function compareSteps(
   driver: Driver,

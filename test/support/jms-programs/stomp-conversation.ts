@@ -37,11 +37,15 @@ type Headers = Record<string, string | number>;
 const shortened = (body: string): string =>
   body.length > 100 ? `${body.length} characters, ${createHash('sha1').update(body).digest('hex')}` : body;
 
+/** Of a mark, only the hash of the duplicate ID is the same in every pair. */
+const comparable = (name: string, value: string): string =>
+  CHOSEN.includes(name) ? 'chosen' : name === 'lockstep-received' ? value.replace(/^.*\./, '') : value;
+
 const observed = ({ command, headers, body, after }: SocketFrame): Fields => ({
   ...Object.fromEntries(
     Object.entries(command === 'MESSAGE' ? headers : {}).map(([name, value]) => [
       name,
-      CHOSEN.includes(name) ? 'chosen' : value,
+      comparable(name, value),
     ]),
   ),
   ...(command === 'MESSAGE' ? { message: shortened(body) } : { command, body }),
