@@ -108,7 +108,7 @@ export const PROBLEM_CAUSES = {
   forwardPartial: cause('forward', 'warning', 'only a part of it is running'),
   forwardLeftOver: cause('forward', 'minor', 'it is in no profile'),
   forwardAside: cause('forward', 'minor', 'messages are set aside'),
-  forwardMissing: cause('forward', 'minor', 'something is missing at the other system'),
+  forwardMissing: cause('forward', 'minor', 'something is missing at the other system, or may arrive twice'),
   forwardOldSettings: cause('forward', 'minor', 'it still has its previous settings'),
   forwardDropped: cause('forward', 'minor', 'messages were dropped within the last hour'),
   forwardUnreachable: cause('forward', 'minor', 'the standby could not take it over'),

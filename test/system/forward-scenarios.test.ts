@@ -16,18 +16,26 @@ import {
   blockedStandby,
   bothOff,
   inboundCommands,
+  failoversInDoubt,
   faultSequence,
   restoredPair,
   switchovers,
 } from './forwarding/pair-faults.ts';
 import { openSite } from './forwarding/site.ts';
 import { overfilled, smallSite } from './forwarding/small-disk.ts';
+import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { canMount } from '../support/machines/small-disks.ts';
 
 test('Mosquitto, PostgreSQL and an HTTP service get everything, whatever happens to the pair and its line', async () => {
   const site = await openSite();
   await faultSequence(site, 1);
   await switchovers(site, 1);
+});
+
+test('this release and the last one continue from the position that the other has stored', async ({
+  skip,
+}) => {
+  await failoversInDoubt(await openSite((await releasedProgram(LAST_RELEASE)) ?? skip()));
 });
 
 test(

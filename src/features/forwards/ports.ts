@@ -33,12 +33,14 @@ export type OutboundMessage = Readonly<{
 
 /**
  * The messages that the other system has. `through`: the last position; null if it does not know. `refused`:
- * earlier messages that it does not have, because it has refused them.
+ * earlier messages that it does not have, because it has refused them. `mark`: the one of the last `put`; absent
+ * if none is stored.
  */
 export type DestinationPosition = Readonly<{
   kind: 'open';
   through: ForwardPosition | null;
   refused: readonly ForwardPosition[];
+  mark?: string | undefined;
 }>;
 
 /**
@@ -60,11 +62,13 @@ export interface BatchDestination {
   /**
    * Sends the messages in this order. `after`: the destination's position before them, as it last reported. `refused`:
    * earlier messages that it has refused and that are still in the queue here; it keeps the list for the other server.
+   * `mark`: a text without spaces, which it keeps with the position of the last message.
    */
   put(
     batch: readonly OutboundMessage[],
     after: ForwardPosition | null,
     refused: readonly ForwardPosition[],
+    mark: string,
   ): Promise<PutResult>;
   /**
    * Answers like `put`, but stores nothing. A destination that keeps a position has this, because its position must

@@ -12,6 +12,7 @@ import {
   startPublisher,
   routeOffice,
   WINDOW,
+  rowsOf,
   type Site,
 } from './site.ts';
 import {
@@ -52,6 +53,25 @@ async function freeze(site: Site, publisher: Publisher, ms: number): Promise<voi
   await Promise.all([slept, forwarding(site, publisher)]);
   pair.server(active).kill('SIGCONT');
   await pair.waitUntilProtected();
+}
+
+/** Each server is killed once, when the database has stored a batch and its answer is lost. */
+export async function failoversInDoubt(site: Site): Promise<void> {
+  const { pair, lines } = site;
+  const publisher = await startPublisher(site, 'in-doubt');
+  for (const _ of SERVERS) {
+    const { lostResponses } = lines.database;
+    lines.database.cut('answers');
+    await until(pair, 'a lost answer', () => lines.database.lostResponses > lostResponses);
+    await failOver(pair);
+    lines.database.heal();
+    const stored = (await rowsOf(site)).length;
+    await expect
+      .poll(async () => (await rowsOf(site)).length, { timeout: 60_000 })
+      .toBeGreaterThan(stored + 100);
+  }
+  await expectAllForwarded(site, publisher);
+  expect(pair.transcript()).not.toContain('LS_FORWARD_POSITION');
 }
 
 /** Each round has a cut line, a killed server, a frozen server and a switchover. */

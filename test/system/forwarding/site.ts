@@ -42,7 +42,8 @@ export type Site = Readonly<{
   lines: Readonly<Record<'broker' | 'database', LossyRelay>>;
 }>;
 
-export async function openSite(): Promise<Site> {
+/** `secondary`: the program of another release for that server. */
+export async function openSite(secondary?: string): Promise<Site> {
   const [remote, database, service] = [
     await RemoteMosquitto.create([`max_inflight_messages ${WINDOW}`]),
     await startDatabase(),
@@ -72,6 +73,7 @@ export async function openSite(): Promise<Site> {
     const environment = { LD_PRELOAD: nssWrapper(), NSS_WRAPPER_HOSTS: hostsFile(pair, name) };
     pair.hosts[name] = { ...pair.hosts[name], environment };
   }
+  if (secondary !== undefined) pair.hosts.secondary = { ...pair.hosts.secondary, main: secondary };
   const office = new RemoteSubscriber(remote.port, '+/orders/#');
   await Promise.all([office.ready, pair.startBoth()]);
   await waitUntilEmpty(pair);

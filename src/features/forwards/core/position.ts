@@ -1,7 +1,6 @@
 /**
  * The position of a forwarded message in the pair's journal. It is the same on both servers, and increases in the
- * order of the queue, even after a backup is restored, because the epoch is then higher. So one comparison shows
- * whether the other system has a message.
+ * order of the queue. Only positions of one history can be compared: see runtime/forward-marks.ts.
  */
 export type ForwardPosition = Readonly<{ epoch: number; seq: number; index: number }>;
 

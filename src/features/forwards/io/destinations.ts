@@ -121,7 +121,7 @@ function guardedDestination(
   const keepsPosition = destinationKindOf(target.address) === 'sql' && target.forward.sql.marks;
   return {
     open: () => guarded(target, () => destination().open()),
-    put: (batch, after, refused) => guarded(target, () => destination().put(batch, after, refused)),
+    put: (...terms) => guarded(target, () => destination().put(...terms)),
     ...(keepsPosition ? { dryRun } : {}),
     test: () => guarded(target, () => destination().test()),
     close: async () => made?.close().catch(() => undefined),

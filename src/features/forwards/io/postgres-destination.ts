@@ -6,9 +6,7 @@
  */
 import { errorCode } from '../../../base/index.ts';
 import {
-  comparePositions,
   secretRedactor,
-  forwardedQueue,
   parsePosition,
   positionText,
   type ForwardPosition,
@@ -41,7 +39,10 @@ import {
 import { sqlInsertFailure, isFromDatabase, sqlOpenFailure, type DatabaseLabel } from './sql-failures.ts';
 import { fileFailure, temporaryFailure, messageFailure, setupFailure } from './failures.ts';
 
-/** `refused`: positions of earlier messages that were refused and may still be in the pair's queue. */
+/**
+ * `refused`: positions of earlier messages that were refused and may still be in the pair's queue, and then the mark.
+ * There, the mark needs no change of an existing table. Release 0.8.0 ignores it, and removes it with its next batch.
+ */
 export const MARKS_TABLE = `create table if not exists lockstep_marks (
   pair     text not null,
   forward  text not null,
@@ -108,21 +109,17 @@ export class PostgresDestination implements BatchDestination {
     batch: readonly OutboundMessage[],
     after: ForwardPosition | null,
     refused: readonly ForwardPosition[],
+    mark: string,
   ): Promise<PutResult> {
     const last = batch.at(-1)?.position;
     if (last === undefined) return { kind: this.#ready === null ? 'moved' : 'taken' };
-    const mark = this.#move(
+    const move = this.#move(
       after === null ? '' : positionText(after),
-      // A forward from a queue replaces a position that is ahead, which one of its own could match later.
-      positionText(
-        after !== null && forwardedQueue(this.#target.forward) === null && comparePositions(after, last) > 0
-          ? after
-          : last,
-      ),
-      refused.map(positionText).join(' '),
+      positionText(last),
+      [...refused.map(positionText), mark].join(' '),
     );
     return this.#insert(batch, async ({ opened, table }, rows) => {
-      const statements = [...mark, this.#insertion(table, rows), { text: sameTypesStatement(table) }];
+      const statements = [...move, this.#insertion(table, rows), { text: sameTypesStatement(table) }];
       const { counts, error } = await runPipeline(opened.client, statements);
       if (counts.length === statements.length - 1 && errorCode(error) === DIVISION_BY_ZERO) {
         this.#ready = null;
@@ -130,7 +127,7 @@ export class PostgresDestination implements BatchDestination {
       }
       throwIfFailed({ counts, error });
       // The rows are not counted, because triggers and rules can redirect them.
-      return mark.length > 0 && counts[0] === 0 ? 'moved' : 'taken';
+      return move.length > 0 && counts[0] === 0 ? 'moved' : 'taken';
     });
   }
 
@@ -263,10 +260,10 @@ export class PostgresDestination implements BatchDestination {
       return { kind: 'open', through: START, refused: [] };
     }
     const through = parsePosition(String(mark['position']));
-    const refused = String(mark['refused'])
-      .split(' ')
-      .flatMap((text) => parsePosition(text) ?? []);
-    if (through !== null) return { kind: 'open', through, refused };
+    const words = String(mark['refused']).split(' ');
+    const refused = words.flatMap((text) => parsePosition(text) ?? []);
+    if (through !== null)
+      return { kind: 'open', through, refused, mark: words.find((text) => text.includes('/')) };
     return setupFailure(
       `${this.#database.name}: the position in lockstep_marks is damaged`,
       `Correct it, or delete the row of ${name}. Then all queued messages are stored`,

@@ -58,8 +58,10 @@ class BatchLink implements ForwardLink {
   readonly #propertyNames: readonly string[];
   /** The last position that the other system has; null if it does not know. */
   #at: ForwardPosition | null = null;
-  /** False if that position proves nothing about the queued messages. */
-  #isTrusted = true;
+  /** The last position that it has confirmed to this link. */
+  #confirmed: ForwardPosition | null = null;
+  /** False if `#at` proves nothing about the queued messages. */
+  #isTrusted = false;
   /** Earlier positions that it has refused, according to the server that was active before. */
   #refusedBefore: ReadonlySet<string> = new Set();
   /** Dead letters that may still be in the queue. The other system must not count them as stored. */
@@ -163,10 +165,11 @@ class BatchLink implements ForwardLink {
     const result = await this.#destination.open();
     if (this.#isStopped) return false;
     if (result.kind !== 'open') return this.#end(result);
-    const { through, refused } = result;
-    this.#warnOfLostMessages(through);
+    const { through, refused, mark = null } = result;
+    const verdict = through && this.#deps.marks.judge(through, mark);
+    if (verdict !== 'unverified') this.#warnOfLostMessages(through);
     this.#at = through;
-    this.#isTrusted = through === null || this.#deps.isTrusted(through);
+    this.#isTrusted = verdict === 'passed';
     this.#refusedBefore = new Set(refused.map(positionText));
     this.#isOpen = true;
     this.#deps.onConnected(false);
@@ -219,7 +222,7 @@ class BatchLink implements ForwardLink {
 
   /** Returns false if the link has ended. */
   async #send(batch: readonly QueuedMessage[]): Promise<boolean> {
-    const { clock, reader, target, retries, positionOf } = this.#deps;
+    const { clock, reader, target, retries, positionOf, marks } = this.#deps;
     const [first, last] = [batch[0], batch.at(-1)];
     if (first === undefined || last === undefined || !this.#shouldContinue) return true;
     const sentAt = clock.now();
@@ -231,6 +234,7 @@ class BatchLink implements ForwardLink {
         batch.map((queued) => this.#outbound(queued)),
         this.#at,
         this.#refused.map(({ position }) => position),
+        marks.of(last.message),
       ));
     if (this.#isStopped) return false;
     if ('why' in result) return this.#failed(batch, result);
@@ -241,7 +245,7 @@ class BatchLink implements ForwardLink {
     else {
       this.#onConfirmed(batch);
       this.#size.onConfirmed(last.number, clock.now() - sentAt > target.forward.ackTimeout / 2);
-      if (this.#at !== null) this.#at = positionOf(last.message);
+      if (this.#at !== null) this.#at = this.#confirmed = positionOf(last.message);
       this.#savePosition();
     }
     return true;
@@ -343,7 +347,7 @@ class BatchLink implements ForwardLink {
   #savePosition(isNow = false): void {
     const { clock, now, isHoldingBack } = this.#deps;
     if (
-      this.#at === null ||
+      this.#confirmed === null ||
       isHoldingBack() ||
       (!isNow && clock.now() < this.#positionSavedAt + SAVE_POSITION_MS)
     )
@@ -351,7 +355,7 @@ class BatchLink implements ForwardLink {
     this.#positionSavedAt = clock.now();
     this.#batchDeps.metadata.write(
       this.#positionKey,
-      `${positionText(this.#at)} ${now()}`,
+      `${positionText(this.#confirmed)} ${now()}`,
       null,
       () => undefined,
     );
@@ -361,14 +365,14 @@ class BatchLink implements ForwardLink {
   #warnOfLostMessages(through: ForwardPosition | null): void {
     const { target } = this.#deps;
     const [saved = '', time = ''] = (this.#batchDeps.metadata.read(this.#positionKey) ?? '').split(' ');
-    const known = [this.#at, parsePosition(saved)].flatMap((one) => one ?? []).sort(comparePositions);
+    const known = [this.#confirmed, parsePosition(saved)].flatMap((one) => one ?? []).sort(comparePositions);
     const confirmed = known.at(-1);
     if (through === null || confirmed === undefined || comparePositions(through, confirmed) >= 0) return;
     const until = time === '' ? '' : ` until ${new Date(Number(time)).toISOString()}`;
     this.#deps.onMessagesLost(
       `${new URL(target.address).host} no longer has all messages that it confirmed${until}. It was probably restored from a backup or replaced. Find out which messages are missing there; new ones are sent`,
     );
-    this.#at = through;
+    this.#confirmed = through;
     this.#savePosition(true);
   }
 }

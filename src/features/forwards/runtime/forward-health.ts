@@ -3,7 +3,7 @@ import type { Log } from '../../../base/index.ts';
 import type { MessageQueue } from '../../../core/broker/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
 
-/** For this long, operators see that messages may be missing. */
+/** For this long, operators see that messages may be missing or repeated. */
 const MISSING_MS = 3_600_000;
 /** A forward does not count as running if messages wait and none has left for this long. */
 const STALLED_MS = 15_000;
@@ -18,6 +18,8 @@ export type ForwardHealthDeps = Readonly<{
   /** Returns the pair time. */
   now: () => number;
 }>;
+
+type Finding = Readonly<{ what: string; at: number }>;
 
 export class ForwardHealth {
   readonly #deps: ForwardHealthDeps;
@@ -34,7 +36,8 @@ export class ForwardHealth {
   #isLogged = false;
   #refusal: ForwardFailure | null = null;
   #refusalChangedAt = -Infinity;
-  #missing: Readonly<{ what: string; at: number }> | null = null;
+  #missing: Finding | null = null;
+  #unverified: Finding | null = null;
 
   constructor(deps: ForwardHealthDeps) {
     this.#deps = deps;
@@ -77,11 +80,11 @@ export class ForwardHealth {
       : Math.min(stalledSince, this.#isHealthy ? Infinity : this.#since);
   }
 
-  /** Which messages don't arrive here, or may be missing if that was found a short time ago. */
+  /** Which messages don't arrive here, or may be missing or repeated if that was found a short time ago. */
   get missing(): string | null {
-    const missing = this.#missing;
-    const isRecent = missing !== null && this.#deps.now() - missing.at < MISSING_MS;
-    const all = [this.#refusal?.why, isRecent ? missing.what : undefined].filter((one) => one !== undefined);
+    const all = [this.#refusal?.why, this.#recent(this.#missing), this.#recent(this.#unverified)].filter(
+      (one) => one !== undefined,
+    );
     return all.length === 0 ? null : all.join('; ');
   }
 
@@ -111,6 +114,15 @@ export class ForwardHealth {
     const { name, log, now } = this.#deps;
     this.#missing = { what, at: now() };
     log.write({ level: 'warn', code, text: `Forward ${name}: ${what}` });
+  }
+
+  /** The other system's position may come from another history. A copy that is running causes this with each batch. */
+  reportUnverified(where: string): void {
+    const { name, log, now } = this.#deps;
+    if (this.#recent(this.#unverified) !== undefined) return;
+    const what = `${where} has a position that this pair can't verify, so all queued messages are sent, and some may arrive twice. The cause is a restore, force-active or a copy of this pair. If a copy is running, disable its forwards`;
+    this.#unverified = { what, at: now() };
+    log.write({ level: 'warn', code: 'LS_FORWARD_POSITION', text: `Forward ${name}: ${what}` });
   }
 
   onConnected(): void {
@@ -161,6 +173,10 @@ export class ForwardHealth {
     const { queue, now } = this.#deps;
     const since = queue.length === 0 ? Infinity : Math.max(queue.oldestAt ?? 0, this.#progressAt);
     return now() - since >= (this.#blocked === null ? STALLED_MS : BLOCKED_MS) ? since : null;
+  }
+
+  #recent(finding: Finding | null): string | undefined {
+    return finding !== null && this.#deps.now() - finding.at < MISSING_MS ? finding.what : undefined;
   }
 
   #recover(): void {

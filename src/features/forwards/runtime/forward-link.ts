@@ -41,7 +41,7 @@ export type ForwardLinkDeps = Readonly<{
   pair: string;
   /** Reads the forward's queue. Its `clientId` is the one for the operations `settle`, `assign` and so on. */
   reader: ForwardReader;
-  marks: Pick<ForwardMarks, 'sender' | 'of' | 'resume'>;
+  marks: Pick<ForwardMarks, 'sender' | 'of' | 'resume' | 'judge'>;
   retries: MessageRetryPolicy;
   metadata: Pick<ForwardMetadata, 'content' | 'update'>;
   /** An error in a callback of the clock or of a proposal goes to `onError`. */
@@ -54,8 +54,6 @@ export type ForwardLinkDeps = Readonly<{
   /** Returns the number of messages that clients have published to this server. */
   published: () => number;
   positionOf: (message: Message) => ForwardPosition;
-  /** Returns true if a database with this position has all messages up to it, except those that it has refused. */
-  isTrusted: (through: ForwardPosition) => boolean;
   propose: (op: Op, done: ((outcome: OpOutcome) => void) | null) => void;
   /** For operations that no client waits for, such as `settle`. */
   proposeLater: (op: Op, done: (() => void) | null) => void;

@@ -1,12 +1,13 @@
 /**
- * The marks by which each message reaches another pair once. That pair commits the mark of the last message with it, and
- * returns it to the next link. It never discards a message: only the sender decides what need not be sent again.
+ * The marks by which each message reaches a database or another pair once. The destination commits the mark of the last
+ * message with it, and returns it to the next link. It never discards a message: only the sender decides what need not be sent again.
  *
  * A mark has the position of its message, and the last journal entry that was applied when it was sent. At that entry,
  * each earlier message had left the queue, or was sent before it. So a mark counts only if that entry is in this pair's
- * history, which may not be so after a restore, after `force-active`, or in a clone of the pair.
+ * history, which may not be so after a restore, after `force-active`, or in a clone of the pair. The forward then sends
+ * all that is queued, and warns of duplicates.
  */
-import type { Broker, Message, MessageQueue, Op } from '../../../core/broker/index.ts';
+import type { Broker, Message, MessageQueue, Op, QueuedMessage } from '../../../core/broker/index.ts';
 import { comparePositions, parsePosition, positionText, type ForwardPosition } from '../core/index.ts';
 
 /** Number and size of the messages in one operation. */
@@ -18,12 +19,28 @@ export type ForwardMarksDeps = Readonly<{
   sender: string;
   broker: Pick<Broker, 'appliedSeq'>;
   reader: Readonly<{ clientId: string; queue: Pick<MessageQueue, 'since'> }>;
+  /** The forward's own queue, which has references if it reads another one. */
+  own: Pick<MessageQueue, 'from' | 'next' | 'mayDeliver'>;
+  readsQueue: boolean;
+  /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
+  epochs: () => Readonly<{ current: number; forced: number }>;
   /** Returns the ID of the claim under which this journal entry was written. */
   claimAt: (seq: number) => string;
   positionOf: (message: Message) => ForwardPosition;
   propose: (op: Op, done: () => void) => void;
   onConfirmed: (count: number) => void;
+  /** The destination's position may come from another history. */
+  onUnverified: () => void;
 }>;
+
+/**
+ * What the position of a database says about the queued messages. `passed`: it has those up to it, except the ones that
+ * it has refused. `spent`: nothing, because its message has left the queue. `unverified`: nothing, because it may come
+ * from another history.
+ */
+export type PositionVerdict = 'passed' | 'spent' | 'unverified';
+
+type ParsedMark = Readonly<{ position: ForwardPosition; isOwn: boolean }>;
 
 export class ForwardMarks {
   /** Names this forward of this pair. */
@@ -43,10 +60,71 @@ export class ForwardMarks {
 
   /** Settles the messages that the other pair has. Calls `done` after a commit, so only on an active server. */
   resume(mark: string | null, done: () => void): void {
-    const [, claim, seq, position = ''] = /^(.+)\/(\d{1,15})\/([^/]+)$/.exec(mark ?? '') ?? [];
+    const parsed = this.#parse(mark);
+    if (parsed?.isOwn === false) this.#deps.onUnverified();
+    this.#deps.propose({ type: 'barrier' }, () =>
+      parsed?.isOwn ? this.#settle(parsed.position, done) : done(),
+    );
+  }
+
+  /** Judges the position of a database. `mark`: the one that is stored with it; null if there is none. */
+  judge(through: ForwardPosition, mark: string | null): PositionVerdict {
+    const parsed = this.#parse(mark);
+    const verdict =
+      parsed !== null && comparePositions(parsed.position, through) === 0
+        ? this.#judgeMark(parsed)
+        : this.#judgeUnmarked(through);
+    if (verdict === 'unverified') this.#deps.onUnverified();
+    return verdict;
+  }
+
+  #judgeMark({ position, isOwn }: ParsedMark): PositionVerdict {
+    if (!isOwn) return 'unverified';
+    // A reference that stays behind a settled one was left out, because another consumer had its message.
+    return this.#deps.readsQueue && !this.#isQueued(position) ? 'spent' : 'passed';
+  }
+
+  /**
+   * Release 0.8.0 stores only the position. It counts if it is that of a queued message from an earlier claim. Another
+   * history has other epochs, because `force-active` raises them by 1,000. But two that were both forced can share that epoch.
+   */
+  #judgeUnmarked(through: ForwardPosition): PositionVerdict {
+    const { epochs, positionOf } = this.#deps;
+    const first = this.#queuedFrom(0);
+    if (first === null || comparePositions(positionOf(first.message), through) > 0) return 'spent';
+    const { current, forced } = epochs();
+    return through.epoch > forced && through.epoch < current && this.#isQueued(through)
+      ? 'passed'
+      : 'unverified';
+  }
+
+  /** A binary search, because the queue may have millions of messages on disk. */
+  #isQueued(position: ForwardPosition): boolean {
+    const { own, positionOf } = this.#deps;
+    for (let [low, high] = [0, own.next]; low < high;) {
+      const middle = Math.floor((low + high) / 2);
+      const queued = this.#queuedFrom(middle);
+      const order = queued === null ? 1 : comparePositions(positionOf(queued.message), position);
+      if (order === 0) return true;
+      if (queued === null || order > 0) high = middle;
+      else low = queued.number + 1;
+    }
+    return false;
+  }
+
+  /** Returns null also for a damaged message. */
+  #queuedFrom(number: number): QueuedMessage | null {
+    const { own } = this.#deps;
+    const queued = own.from(number);
+    return queued !== null && own.mayDeliver(queued) ? queued : null;
+  }
+
+  #parse(mark: string | null): ParsedMark | null {
+    const [, claim, seq, text = ''] = /^(.+)\/(\d{1,15})\/([^/]+)$/.exec(mark ?? '') ?? [];
+    const position = parsePosition(text);
+    if (position === null) return null;
     const isOwn = Number(seq) <= this.#deps.broker.appliedSeq && claim === this.#claimAt(Number(seq));
-    const through = isOwn ? parsePosition(position) : null;
-    this.#deps.propose({ type: 'barrier' }, () => (through === null ? done() : this.#settle(through, done)));
+    return { position, isOwn };
   }
 
   #claimAt(seq: number): string {

@@ -49,13 +49,11 @@ export type ForwarderDeps = Readonly<{
   log: Log;
   clock: Clock;
   random: Random;
-  /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
-  epochs: () => Readonly<{ current: number; forced: number }>;
   /** True while an operator takes messages out of the queue, which no link may send. */
   isSkipping: () => boolean;
   hidesBodies: () => boolean;
 }> &
-  Pick<ForwardMarksDeps, 'sender' | 'claimAt'> &
+  Pick<ForwardMarksDeps, 'sender' | 'claimAt' | 'epochs'> &
   Pick<
     ForwardLinkDeps,
     'pair' | 'now' | 'toWall' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'
@@ -279,8 +277,11 @@ export class Forwarder {
       marks: new ForwardMarks({
         ...this.#deps,
         ...{ reader, positionOf },
+        own: this.reader.queue,
+        readsQueue: this.#deps.source !== null,
         propose: (op, done) => link.propose(op, done),
         onConfirmed: (count) => (this.sent += count),
+        onUnverified: () => this.health.reportUnverified(new URL(target.address).host),
       }),
       retries: this.#retries,
       clock: guardClock(clock, onError),

@@ -65,7 +65,7 @@ export const forwardSchema = z.object({
     .string()
     .optional()
     .describe(
-      'Which messages the other system has lost, if a loss was detected in the last hour, and which subscriptions it refuses.',
+      'Which messages the other system has lost or may get twice, if that was detected in the last hour, and which subscriptions it refuses.',
     ),
   queue: z
     .string()

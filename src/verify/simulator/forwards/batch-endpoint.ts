@@ -68,6 +68,7 @@ export class BatchEndpoint implements SimEndpoint {
   readonly #requests = new Set<Request>();
   #through: ForwardPosition = { epoch: 0, seq: 0, index: 0 };
   #refused: readonly ForwardPosition[] = [];
+  #mark: string | undefined;
 
   constructor(clock: Clock, random: SimRandom, destination: SimDestination, settings: BatchEndpointSettings) {
     this.#clock = clock;
@@ -94,9 +95,9 @@ export class BatchEndpoint implements SimEndpoint {
       this.#request(connection, 1, () => this.#firstFailure([message]));
     return {
       open: () => this.#open(connection),
-      put: (batch, after, refused) =>
+      put: (batch, after, refused, mark) =>
         this.#request(connection, batch.length, () =>
-          this.#isDatabase ? this.#insert(batch, after, refused) : this.#post(batch),
+          this.#isDatabase ? this.#insert(batch, after, refused, mark) : this.#post(batch),
         ),
       ...(this.#isDatabase ? { dryRun } : {}),
       test: () => Promise.resolve({ kind: 'works', warnings: [] }),
@@ -128,7 +129,7 @@ export class BatchEndpoint implements SimEndpoint {
     if (!this.#isDatabase) return { kind: 'open', through: null, refused: [] };
     // The port ends transactions that have lasted longer than the timeout.
     for (const { expiresAt, abort } of this.#requests) if (expiresAt <= this.#clock.now()) abort();
-    return { kind: 'open', through: this.#through, refused: this.#refused };
+    return { kind: 'open', through: this.#through, refused: this.#refused, mark: this.#mark };
   }
 
   /** `handle`: does the work once its time has passed, and returns the answer or null. */
@@ -167,12 +168,13 @@ export class BatchEndpoint implements SimEndpoint {
     batch: readonly OutboundMessage[],
     after: ForwardPosition | null,
     refused: readonly ForwardPosition[],
+    mark: string,
   ): PutResult | null {
     if (after === null || comparePositions(after, this.#through) !== 0) return { kind: 'moved' };
     const result = this.#allOrNone(batch);
     if (result?.kind !== 'taken') return result;
-    const last = batch.at(-1)?.position ?? after;
-    if (comparePositions(last, after) > 0) this.#through = last;
+    this.#through = batch.at(-1)?.position ?? after;
+    this.#mark = mark;
     this.#refused = refused;
     return result;
   }

@@ -18,8 +18,8 @@ const destinationWith = (overrides: (inner: BatchDestination) => Partial<BatchDe
 /** The forward takes these failures for another result. */
 const misreading = (kinds: readonly ForwardFailure['kind'][], as: ForwardFailure['kind'] | 'taken'): Plant =>
   destinationWith((inner) => ({
-    put: async (batch, after, refused): Promise<PutResult> => {
-      const result = await inner.put(batch, after, refused);
+    put: async (...terms): Promise<PutResult> => {
+      const result = await inner.put(...terms);
       return 'why' in result && kinds.includes(result.kind) ? { ...result, kind: as } : result;
     },
   }));
@@ -55,8 +55,8 @@ export const positionIgnored = (): Plant =>
       const result = await inner.open();
       return result.kind === 'open' ? { ...result, through: null, refused: [] } : result;
     },
-    put: async (batch, _, refused) => {
+    put: async (batch, _, refused, mark) => {
       const result = await inner.open();
-      return result.kind === 'open' ? inner.put(batch, result.through, refused) : result;
+      return result.kind === 'open' ? inner.put(batch, result.through, refused, mark) : result;
     },
   }));

@@ -22,6 +22,7 @@ import { messageWith } from './outbound.ts';
 type Settings = Parameters<typeof targetAt>[1];
 
 const COLUMNS = { time: 'time', machine: 'level.2', value: 'json.value' };
+const MARK = 'claim/1/1.1.0';
 const TABLE = 'create table readings (time timestamptz not null, machine text, value float8 not null)';
 
 const value = (n: number, text = `{"value": ${n}}`): OutboundMessage => messageWith(n, text);
@@ -46,13 +47,13 @@ const countIn = async (database: Database): Promise<number> =>
 
 const containing = (text: string): string => expect.stringContaining(text) as string;
 
-test('a message that was refused follows a later one: the position stays', async () => {
+test('a batch replaces a position that is ahead, and its mark', async () => {
   const database = await startDatabase();
   await database.run(TABLE);
-  const [far, refused, later] = [farAt(database.url), value(1), value(2)];
-  await far.put([later], await opened(far), [refused.position]);
-  expect(await far.put([refused], later.position, [])).toEqual({ kind: 'taken' });
-  expect(await far.open()).toEqual({ kind: 'open', through: later.position, refused: [] });
+  const [far, own, ofCopy] = [farAt(database.url), value(1), value(2)];
+  await far.put([ofCopy], await opened(far), [], 'copy/2/1.2.0');
+  expect(await far.put([own], ofCopy.position, [], MARK)).toEqual({ kind: 'taken' });
+  expect(await far.open()).toEqual({ kind: 'open', through: own.position, refused: [], mark: MARK });
   expect(await countIn(database)).toBe(2);
 });
 
@@ -69,7 +70,7 @@ test('two servers write at the same time, and their connections are killed: each
       while (at !== null) {
         const batch = all.slice(at.seq, at.seq + size);
         if (batch.length === 0) return;
-        const answer = await far.put(batch, at, []);
+        const answer = await far.put(batch, at, [], MARK);
         at = answer.kind === 'taken' ? (batch.at(-1)?.position ?? null) : null;
       }
     }
@@ -110,7 +111,7 @@ describe('with a database', () => {
     const far = farAt(database.url, { sql: { table: 'public.All', columns } });
     const payload = '{"a": {"big": 12345678901234567890.10, "n": 5}, "list": ["x", "y"]}';
     const message = messageWith(1, payload, { properties: [['unit', 'bar']] });
-    expect(await far.put([message], await opened(far), [])).toEqual({ kind: 'taken' });
+    expect(await far.put([message], await opened(far), [], MARK)).toEqual({ kind: 'taken' });
     const [row] = await database.run('select *, big::text as exact from "All"');
     expect(row).toMatchObject({
       ...{ id: 'pair/1.1.0', topic: 'site/press', machine: 'press', none: null, words: payload },
@@ -131,16 +132,16 @@ describe('with a database', () => {
       ['{"value": "warm"}', 'invalid input syntax for type double precision: "warm"'],
     ] as const) {
       batch[700] = value(701, payload);
-      expect(await far.put(batch, at, [])).toEqual({ kind: 'message', why: containing(why), todo: '' });
+      expect(await far.put(batch, at, [], MARK)).toEqual({ kind: 'message', why: containing(why), todo: '' });
     }
     expect(await countIn(database)).toBe(0);
     const bad = { epoch: 1, seq: 701, index: 0 };
-    expect(await far.put(batch.slice(0, 700), at, [])).toEqual({ kind: 'taken' });
-    expect(await far.put(batch.slice(701), { ...bad, seq: 700 }, [bad])).toEqual({ kind: 'taken' });
+    expect(await far.put(batch.slice(0, 700), at, [], MARK)).toEqual({ kind: 'taken' });
+    expect(await far.put(batch.slice(701), { ...bad, seq: 700 }, [bad], MARK)).toEqual({ kind: 'taken' });
     expect(await countIn(database)).toBe(999);
     // The other server learns which message is missing.
     const through = { ...bad, seq: 1_000 };
-    expect(await farAt(database.url).open()).toEqual({ kind: 'open', through, refused: [bad] });
+    expect(await farAt(database.url).open()).toEqual({ kind: 'open', through, refused: [bad], mark: MARK });
   });
 
   test('a table, a column or a permission is missing: the answer tells what to do, and nothing is stored', async () => {
@@ -149,12 +150,12 @@ describe('with a database', () => {
     await database.run(TABLE);
     const at = await opened(far);
     await database.run('alter table readings rename value to amount');
-    expect(await far.put(values(5), at, [])).toMatchObject({
+    expect(await far.put(values(5), at, [], MARK)).toMatchObject({
       kind: 'setUp',
       why: containing('column "value" of relation "readings" does not exist'),
     });
     await database.run('alter table readings rename amount to value');
-    expect(await far.put(values(5), at, [])).toEqual({ kind: 'taken' });
+    expect(await far.put(values(5), at, [], MARK)).toEqual({ kind: 'taken' });
 
     await database.run('drop table lockstep_marks; create role other login');
     const other = farAt(database.url.replace('lockstep@', 'other@'));
@@ -186,7 +187,7 @@ describe('with a database', () => {
     await database.run(TABLE);
     const far = farAt(database.url, { sql: { marks: false } });
     expect(await opened(far)).toBe(null);
-    for (const _ of [1, 2]) expect(await far.put(values(5), null, [])).toEqual({ kind: 'taken' });
+    for (const _ of [1, 2]) expect(await far.put(values(5), null, [], MARK)).toEqual({ kind: 'taken' });
     expect(await countIn(database)).toBe(10);
     expect(await database.run("select to_regclass('lockstep_marks') as found")).toEqual([{ found: null }]);
   });
@@ -197,7 +198,7 @@ describe('with a database', () => {
         begin insert into part select new.*; return null; end $$;
       create trigger part before insert on readings for each row execute function part()`);
     const far = farAt(database.url);
-    expect(await far.put(values(5), await opened(far), [])).toEqual({ kind: 'taken' });
+    expect(await far.put(values(5), await opened(far), [], MARK)).toEqual({ kind: 'taken' });
     expect(await opened(far)).toEqual(value(5).position);
     expect(await database.run('select count(*)::int as n from part')).toEqual([{ n: 5 }]);
   });
@@ -210,13 +211,13 @@ describe('with a database', () => {
     const far = farAt(database.url.replace(String(port), String(relay.port)), { ackTimeout: 1_000 });
     const at = await opened(far);
     relay.mute();
-    expect(await far.put(values(5), at, [])).toMatchObject({
+    expect(await far.put(values(5), at, [], MARK)).toMatchObject({
       kind: 'timeout',
       why: containing('did not respond within 1 s'),
     });
     await opened(far);
     await database.stop();
-    await expect.poll(() => far.put(values(5), at, [])).toEqual({ kind: 'moved' });
+    await expect.poll(() => far.put(values(5), at, [], MARK)).toEqual({ kind: 'moved' });
     await relay.close();
     expect(await far.open()).toMatchObject({
       kind: 'later',
@@ -232,11 +233,11 @@ describe('with a database', () => {
     lost.on('error', () => undefined);
     await lost.connect();
     await lost.query("begin; update lockstep_marks set position = 'lost'");
-    expect(await far.put(values(5), at, [])).toMatchObject({ kind: 'timeout' });
+    expect(await far.put(values(5), at, [], MARK)).toMatchObject({ kind: 'timeout' });
     await expect
       .poll(async () => {
         await far.open();
-        return far.put(values(5), at, []);
+        return far.put(values(5), at, [], MARK);
       })
       .toEqual({ kind: 'taken' });
     expect(await countIn(database)).toBe(5);
@@ -255,7 +256,7 @@ async function storing(url: string, type: string, source: string) {
   let count = 0;
   return async (payload: string | Buffer): Promise<unknown> => {
     const message = messageWith((count += 1), payload, { at: Date.UTC(2026, 11, 27) });
-    const answer = await far.put([message], null, []);
+    const answer = await far.put([message], null, [], MARK);
     if ('why' in answer) return `${answer.kind}: ${answer.why}`;
     return (await client.query(`select v::text from ${table} where id = $1`, [message.id])).rows[0]?.v;
   };
@@ -344,14 +345,14 @@ test('any table that takes an INSERT gets each row once, from a user who may onl
     await database.run('delete from lockstep_marks');
     const far = farAt(url, { sql: { table, columns: { v: 'json.value' } } });
     const at = await opened(far);
-    expect(await far.put(values(3), at, []), table).toEqual({ kind: 'taken' });
-    expect(await far.put(values(3), at, []), table).toEqual({ kind: 'moved' });
+    expect(await far.put(values(3), at, [], MARK), table).toEqual({ kind: 'taken' });
+    expect(await far.put(values(3), at, [], MARK), table).toEqual({ kind: 'moved' });
     expect(await database.run(`select sum(v)::int from ${table}`), table).toEqual([{ sum: 6 }]);
   }
   expect(await database.run('select sum(v)::int from copies')).toEqual([{ sum: 6 }]);
   const far = farAt(url, { sql: { table: 'long', columns: { [long]: 'json.value', at: 'time' } } });
   expect(await far.test()).toEqual({ kind: 'works', warnings: [containing('cuts'), containing('UTC')] });
-  await far.put([value(7)], await opened(far), []);
+  await far.put([value(7)], await opened(far), [], MARK);
   expect(await database.run(`select ${long} as v from long`)).toEqual([{ v: 7 }]);
 });
 
@@ -380,13 +381,13 @@ test('a dry run stores nothing; errors of single rows and a changed type are tol
   ].entries()) {
     expect(await far.dryRun?.(value(n + 1)), `${n + 1}`).toMatchObject({ kind });
     expect(await opened(far)).toEqual(at);
-    if (kind !== 'taken') expect(await far.put([value(n + 1)], at, [])).toMatchObject({ kind });
+    if (kind !== 'taken') expect(await far.put([value(n + 1)], at, [], MARK)).toMatchObject({ kind });
     await opened(far);
   }
   expect(await countIn(database)).toBe(1);
   await database.run('alter table readings alter value type timestamptz using null');
-  expect(await far.put([value(1798360101)], at, [])).toEqual({ kind: 'moved' });
-  expect(await far.put([value(1798360101)], await opened(far), [])).toEqual({ kind: 'taken' });
+  expect(await far.put([value(1798360101)], at, [], MARK)).toEqual({ kind: 'moved' });
+  expect(await far.put([value(1798360101)], await opened(far), [], MARK)).toEqual({ kind: 'taken' });
   expect(await database.run('select max(value) from readings')).toEqual([{ max: new Date(1798360101000) }]);
 });
 

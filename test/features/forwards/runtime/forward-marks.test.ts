@@ -1,4 +1,4 @@
-/** Which messages a forward settles when another pair returns its mark. */
+/** Which messages a forward settles when a database or another pair returns its mark. */
 import { expect, test } from 'vitest';
 import { Message, NO_PROPERTIES } from '../../../../src/core/broker/index.ts';
 import { MemoryQueue } from '../../../../src/core/broker/queues/queue.ts';
@@ -15,13 +15,18 @@ const CONTENT = {
 const messageAt = (index: number): Message => new Message({ seq: 5, index }, CONTENT);
 
 /** A pair with 1,500 queued messages, whose second claim has begun with the entry `claimedAt`. */
-function sender(appliedSeq: number, claimedAt = Infinity) {
+function sender(appliedSeq: number, claimedAt = Infinity, forced = 0) {
+  const warnings = { count: 0 };
   const queue = new MemoryQueue();
   for (let n = 0; n < 1_500; n += 1) queue.add(messageAt(n), { qos: 1, isRetained: false, ids: [] });
   const marks = new ForwardMarks({
     sender: 'pair/office',
     broker: { appliedSeq },
     reader: { clientId: '', queue },
+    own: queue,
+    readsQueue: false,
+    epochs: () => ({ current: 2, forced }),
+    onUnverified: () => void (warnings.count += 1),
     claimAt: (seq) => (seq < claimedAt ? 'first' : 'second'),
     positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
     propose: (op, done) => {
@@ -32,7 +37,7 @@ function sender(appliedSeq: number, claimedAt = Infinity) {
   });
   const left = (mark: string | null) =>
     new Promise((resolve) => marks.resume(mark, () => resolve(queue.length)));
-  return { marks, left };
+  return { marks, left, warnings };
 }
 
 const MARK = sender(20).marks.of(messageAt(1_199));
@@ -43,9 +48,30 @@ test.each([
   ['in a copy from before it was sent', 19, Infinity, 1_500],
   ['in such a copy that has since written more entries', 30, 20, 1_500],
 ])('a mark counts only in the history in which it was sent: %s', async (_, appliedSeq, claimedAt, left) => {
-  expect(await sender(appliedSeq, claimedAt).left(MARK)).toBe(left);
+  const [toPair, toDatabase] = [sender(appliedSeq, claimedAt), sender(appliedSeq, claimedAt)];
+  expect([await toPair.left(MARK), toPair.warnings.count]).toEqual([left, left === 300 ? 0 : 1]);
+  expect(toDatabase.marks.judge({ epoch: 1, seq: 5, index: 1_199 }, MARK)).toBe(
+    left === 300 ? 'passed' : 'unverified',
+  );
 });
 
 test.each([null, '', 'first/20/last', '1.5.9'])('the mark %j settles nothing', async (mark) => {
   expect(await sender(20).left(mark)).toBe(1_500);
+});
+
+test('a position without a mark counts if its message is queued, wherever that is', () => {
+  const { marks } = sender(20);
+  for (let index = 0; index < 1_500; index += 1)
+    expect(marks.judge({ epoch: 1, seq: 5, index }, null)).toBe('passed');
+});
+
+test.each([
+  ['is before the queue', { epoch: 1, seq: 4, index: 0 }, 0, 'spent'],
+  ['is of no queued message', { epoch: 1, seq: 6, index: 0 }, 0, 'unverified'],
+  ['is of a forced copy', { epoch: 1_002, seq: 5, index: 9 }, 0, 'unverified'],
+  ['has the epoch of force-active', { epoch: 1, seq: 5, index: 9 }, 1, 'unverified'],
+  ['is from before force-active', { epoch: 1, seq: 5, index: 9 }, 2, 'unverified'],
+])('a position without its mark proves nothing if it %s', (_, through, forced, verdict) => {
+  for (const mark of [null, MARK])
+    expect(sender(20, Infinity, forced).marks.judge(through, mark)).toBe(verdict);
 });

@@ -38,6 +38,8 @@ const ALL_FORMATS = { has: () => true, whyNotRaise: () => null, raise: async () 
 export type MemoryPairDeps = Readonly<{
   clock: SimClock;
   name?: string;
+  /** A copy of a pair has other claims. */
+  history?: string;
   forwards: Readonly<Record<string, Parameters<typeof forwardWith>[0]>>;
   dial: Forwarding['dial'];
   forwarding?: Partial<Forwarding>;
@@ -230,7 +232,10 @@ export class MemoryPair {
 
   async #serve(): Promise<void> {
     this.epoch += 1;
-    this.#claims.push({ id: `claim-${this.epoch}`, firstSeq: this.#brokers[0].appliedSeq + 1 });
+    this.#claims.push({
+      id: `${this.#deps.history ?? 'claim'}-${this.epoch}`,
+      firstSeq: this.#brokers[0].appliedSeq + 1,
+    });
     const { serving, forwards, drops } = this.#server(this.#brokers);
     this.#drops = drops;
     this.#serving = serving;
@@ -277,7 +282,10 @@ export class MemoryPair {
               forwarding: this.#forwarding,
               metadata: notesFor(context),
               log: { write: (line) => void this.lines.push(line) },
-              positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
+              positionOf: ({ opId }) => ({
+                epoch: this.#claims.findLastIndex(({ firstSeq }) => firstSeq <= opId.seq) + 1,
+                ...opId,
+              }),
               claimAt: (seq) => this.#claims.findLast(({ firstSeq }) => firstSeq <= seq)?.id ?? '',
               epochs: () => ({ current: this.epoch, forced: this.forced }),
               ensureQueue: () => false,
