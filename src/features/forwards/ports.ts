@@ -18,7 +18,7 @@ export type ForwardTarget = Readonly<{
 /** A message for a database or an HTTP service. */
 export type OutboundMessage = Readonly<{
   position: ForwardPosition;
-  /** The position with the pair's identifier before it. The same for every repetition, from both servers. */
+  /** Starts with the pair's identifier. The same for every repetition, from both servers. */
   id: string;
   /** Time at which the message arrived here (ms since 1970). */
   at: number;

@@ -208,7 +208,7 @@ class BatchLink implements ForwardLink {
     const { address: topic, payload, properties, arrivedAt } = toMqtt(message);
     return {
       position,
-      id: `${this.#batchDeps.pairId()}/${positionText(position)}`,
+      id: `${this.#batchDeps.pairId()}/${this.#deps.marks.idOf(message)}`,
       at: this.#deps.toWall(arrivedAt ?? this.#deps.now()),
       topic,
       mapped: mappedTopic(this.#deps.target.forward.topic, topic),

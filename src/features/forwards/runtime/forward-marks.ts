@@ -58,6 +58,17 @@ export class ForwardMarks {
     return `${this.#claimAt(broker.appliedSeq)}/${broker.appliedSeq}/${positionText(positionOf(message))}`;
   }
 
+  /**
+   * Returns the same for each repetition of a message, so that a receiver can discard those. Two restores of one backup
+   * use the same positions for other messages, so the claim of `force-active` is part of their IDs.
+   */
+  idOf(message: Message): string {
+    const { positionOf, epochs } = this.#deps;
+    const position = positionOf(message);
+    const text = positionText(position);
+    return position.epoch === epochs().forced ? `${text}/${this.#claimAt(position.seq)}` : text;
+  }
+
   /** Settles the messages that the other pair has. Calls `done` after a commit, so only on an active server. */
   resume(mark: string | null, done: () => void): void {
     const parsed = this.#parse(mark);

@@ -173,7 +173,7 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
           isHoldingBack: () => harness.isHoldingBack,
           published: () => harness.published,
           startsClean: false,
-          marks: { sender: '', of: () => '', resume: () => undefined, judge: () => 'passed' },
+          marks: { sender: '', of: () => '', idOf: () => '', resume: () => undefined, judge: () => 'passed' },
           onFetched: () => undefined,
           onBlocked: () => undefined,
           onConnected: () => undefined,

@@ -75,3 +75,10 @@ test.each([
   for (const mark of [null, MARK])
     expect(sender(20, Infinity, forced).marks.judge(through, mark)).toBe(verdict);
 });
+
+test('two restores of one backup give other IDs to their new messages, and the same to those of the backup', () => {
+  const ids = (forced: number) =>
+    [5, 6].map((claimedAt) => sender(20, claimedAt, forced).marks.idOf(messageAt(0)));
+  expect(ids(1)).toEqual(['1.5.0/second', '1.5.0/first']);
+  expect(ids(2)).toEqual(['1.5.0', '1.5.0']);
+});

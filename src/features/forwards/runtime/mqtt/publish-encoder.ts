@@ -6,7 +6,7 @@ import {
   type QueuedMessage,
 } from '../../../../core/broker/index.ts';
 import { toMqtt } from '../../../../core/translation/index.ts';
-import { positionText, remoteTopicFor, whyOverCloudLimits, type CloudLimits } from '../../core/index.ts';
+import { remoteTopicFor, whyOverCloudLimits, type CloudLimits } from '../../core/index.ts';
 import {
   encodePublish,
   pairsPassed,
@@ -27,7 +27,7 @@ const PAIRS_MAX = 8;
 const ADDED_MAX = 1_024;
 
 export type PublishEncoderDeps = Readonly<{
-  link: Pick<ForwardLinkDeps, 'target' | 'pair' | 'positionOf' | 'now' | 'toWall'>;
+  link: Pick<ForwardLinkDeps, 'target' | 'pair' | 'marks' | 'now' | 'toWall'>;
   level: ProtocolLevel;
   limits: CloudLimits;
   connack: Pick<Connack, 'packetSizeMax' | 'isRetainAvailable' | 'receiveMax'>;
@@ -90,7 +90,7 @@ export class PublishEncoder {
     const address = remoteTopicFor(link.target.forward, message.address);
     if (level !== 5) return { address, payload, properties: NO_PROPERTIES };
     const properties = withPair(own, link.pair, {
-      'lockstep-id': `${link.pair}/${positionText(link.positionOf(message))}`,
+      'lockstep-id': `${link.pair}/${link.marks.idOf(message)}`,
       'lockstep-time': arrivedAt === undefined ? undefined : this.#timeText(link.toWall(arrivedAt)),
     });
     return { address, payload, properties };
