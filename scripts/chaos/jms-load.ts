@@ -57,7 +57,6 @@ export class JmsLoad {
       random: new SimRandom(seed),
       ports: { primary: portOf(stage, 'primary'), secondary: portOf(stage, 'secondary') },
       log: this.#log,
-      mayBeServed: () => true,
       isFinishing: () => this.#isFinishing,
     };
     const depsOf = (clientId: string) => ({ ...deps, clientId });

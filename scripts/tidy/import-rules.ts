@@ -34,8 +34,10 @@ const AREAS: Readonly<Record<string, Area>> = {
   'core/openwire': { may: ['base', 'core/amqp', 'core/translation'], packages: { zlib: ['messages'] } },
   'core/stomp': { may: ['base', 'core/translation'], packages: NONE },
   ports: { may: ['base', 'core'], packages: NONE },
-  runtime: { may: ['base', 'core', 'ports'], packages: NONE },
-  io: { may: ['base', 'core', 'ports'] },
+  'migrations/state': { may: ['base', 'core'], packages: NONE },
+  'migrations/files': { may: [] },
+  runtime: { may: ['base', 'core', 'ports', 'migrations/state'], packages: NONE },
+  io: { may: ['base', 'core', 'ports', 'migrations/files'] },
   profile: { may: ['base', 'io/platform', 'options'] },
   setup: {
     may: [

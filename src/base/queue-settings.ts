@@ -87,15 +87,15 @@ export const QUEUE_SETTINGS = {
     'namedDeadLetterQueues',
     text(
       OWN_DEAD_LETTER_QUEUE,
-      "Queue that gets the dead letters, such as ActiveMQ.DLQ for all. A * stands for the queue's own name. Its first use changes the format of the stores.",
+      "Queue that gets the dead letters, such as ActiveMQ.DLQ for all. A * stands for the queue's own name.",
     ),
   ),
   redeliveryDelay: setting(
     'First redelivery delay (0: no backoff)',
     'backoff',
     delay(
-      0,
-      'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate. A new pair has 1 s (docs/operate/queues.md).',
+      1_000,
+      'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate.',
       0,
     ),
   ),
@@ -143,8 +143,8 @@ export const QUEUE_SETTINGS = {
     'Deliver non-persistent messages directly',
     'inheritedSettings',
     flag(
-      false,
-      'A non-persistent message goes to a waiting consumer without being stored first, so a takeover can lose it. docs/reference/queues.md has the conditions. New pairs have true.',
+      true,
+      'A non-persistent message goes to a waiting consumer without being stored first, so a takeover can lose it. docs/reference/queues.md has the conditions.',
     ),
     { false: 'no, store each message first', true: 'yes, if a consumer is waiting' },
   ),

@@ -55,7 +55,7 @@ export const profileOptions = {
   backchannel: backchannelOptions,
   lock: lockOptions,
   gateway: gatewayOptions,
-  store: storeOptions,
+  store: { ...storeOptions, keepCompatibleWith: live(storeOptions.keepCompatibleWith) },
   memory: memoryOptions,
   journal: editable(journalOptions),
   listeners: editable(listenerOptions),

@@ -3,7 +3,18 @@
  * log are. Every other key is declared in the `options.ts` beside the code that uses it.
  * Source: the operator's table of profile keys.
  */
-import { choice, count, list, milliseconds, networkPort, path, SERVERS, size, text } from '../base/index.ts';
+import {
+  LAST_RELEASE,
+  choice,
+  count,
+  list,
+  milliseconds,
+  networkPort,
+  path,
+  SERVERS,
+  size,
+  text,
+} from '../base/index.ts';
 import { storeCheckOptions } from '../runtime/replication/options.ts';
 
 const KIB = 1024;
@@ -49,6 +60,11 @@ export const storeOptions = {
     ['wait', 'leave'] as const,
     "Action if this disk stays far slower than the other server's. wait: clients wait for it, and both servers store every message. leave: the pair continues on the fast disk alone until the slow one has recovered.",
     { relation: 'same' },
+  ),
+  keepCompatibleWith: choice(
+    'none',
+    ['none', LAST_RELEASE] as const,
+    `Release to which the pair must be able to go back. With ${LAST_RELEASE} in the profile of either server, the stores keep that release's format until you remove the key or run \`lockstep store upgrade\` (docs/operate/upgrade.md).`,
   ),
 } as const;
 

@@ -39,13 +39,13 @@ export async function restoreBackup({
 }: RestoreRequest): Promise<BackupHead & Readonly<{ isKept: boolean }>> {
   // Check the whole backup before changing anything.
   const head = await checkBackup(file);
-  if (!covers(FORMATS.knows, head.uses))
+  if (!covers(FORMATS, head.uses))
     throw new RescueError('LS_BACKUP_NEWER', rescueErrors.LS_BACKUP_NEWER(file, head.program));
   const root = openStoreRoot(path, {
     random: new SystemRandom(),
     log,
     journal,
-    program: { program, knows: FORMATS.knows },
+    program: { program, knows: FORMATS },
   });
   const previous = await root.open();
   try {

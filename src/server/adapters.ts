@@ -75,7 +75,7 @@ export const storeDepsOf = ({ profile: { journal }, random, log }: Omit<AdapterC
   random,
   log,
   journal,
-  program: { program: version, knows: FORMATS.knows },
+  program: { program: version, knows: FORMATS },
 });
 
 export const arbiterOf = (
@@ -112,7 +112,7 @@ function lockOf({ lock, pair, timing }: Profile, generation: number): LockSettin
 
 type OwnSettings = Pick<
   ServerSettings,
-  'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins'
+  'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins' | 'holdsUpgrade'
 >;
 
 /** Returns the most data that can be accepted and not stored yet. */
@@ -148,6 +148,5 @@ export function settingsOf(profile: Profile, memory: MemoryPlan, own: OwnSetting
     autoQueues: profile.autoQueues,
     durableSubscriptions: profile.durableSubscriptions,
     queueSettings: profile.queueSettings,
-    foundsWithBackoff: true,
   };
 }

@@ -158,6 +158,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   running.onChange(
     async ({ queues, virtualTopics, queueSettings, autoQueues, durableSubscriptions }, previous) => {
+      opened.upgradeHoldChanged();
       opened.setAutoQueues(autoQueues);
       opened.setDurableSubscriptions(durableSubscriptions);
       if (!isDeepStrictEqual([queues, queueSettings], [previous.queues, previous.queueSettings]))
@@ -354,7 +355,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const settings = openSettings({
     ...common,
     file: profileFile,
-    checkQueues: (next) => checkQueueChanges(opened, running.current, next),
+    checkQueues: (next) => checkQueueChanges(opened, next),
     historyFile: historyFileIn(profile.store.path),
     onPending: deps.onPending,
     // A tunnel to another machine starts at a loopback address too.

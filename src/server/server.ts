@@ -166,6 +166,7 @@ class ServerProcess {
         incarnation: this.#incarnation,
         answers: () => this.#rpc.subjects,
         plugins: [forwards],
+        holdsUpgrade: () => this.#running.current.store.keepCompatibleWith !== 'none',
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },

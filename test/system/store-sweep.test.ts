@@ -35,7 +35,7 @@ const openReplica = (root: string): Promise<Replica> =>
       random: new SystemRandom(),
       log: QUIET,
       journal: { segmentSize: 2 ** 20, retain: 2 ** 20 },
-      program: { program: 'sweep', knows: FORMATS.knows },
+      program: { program: 'sweep', knows: FORMATS },
     }),
     broker: new Broker(),
     log: QUIET,

@@ -76,7 +76,7 @@ export { CLAIM_SUFFIX, GeneratedHeaders } from './operations/generated-headers.t
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {
   NEVER_EXPIRES,
-  type MayPropose,
+  NEW_OPERATIONS,
   type Op,
   type OpOutcome,
   type ReplayBatch,

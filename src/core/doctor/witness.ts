@@ -1,5 +1,5 @@
 /** Evaluates what a witness reports about itself. Source: docs/operate/doctor.md. */
-import { bytesText, roundedTimeText } from '../../base/index.ts';
+import { isOlderRelease, bytesText, roundedTimeText } from '../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import { toSentence } from './machine.ts';
 
@@ -45,7 +45,7 @@ export function witnessFindings({ host, response, own, isPeerElsewhere }: Witnes
         )
       : okFinding('witness', `The witness on ${host} responds in ${roundedTimeText(response.roundTripMs)}.`),
     ...diskFindings(host, response),
-    ...(isOlder(response.release, own.release)
+    ...(isOlderRelease(response.release, own.release)
       ? [
           warningFinding(
             'witness',
@@ -79,10 +79,6 @@ function diskFindings(host: string, { storeMs, freeBytes, pair }: WitnessProbeRe
   const free = freeBytes === null ? '' : `, and has ${bytesText(freeBytes)} free`;
   return [okFinding('witness', `The witness stores 4 KiB in ${roundedTimeText(storeMs)}${free}.`)];
 }
-
-const numbersOf = (release: string): string => release.replace(/[-+].*/, '');
-const isOlder = (release: string, other: string): boolean =>
-  numbersOf(release).localeCompare(numbersOf(other), 'en', { numeric: true }) < 0;
 
 /** Compares the ids of the witnesses that have answered the two servers. Null if one has not answered. */
 export function sameWitnessFinding(mine: string | null, theirs: string | null): Finding | null {

@@ -132,8 +132,8 @@ export const peerState = (context: PairContext): StateName | 'DEAD' =>
   context.met?.theirs.report.present ?? 'DEAD';
 
 /**
- * True if the peer is connected and may have a session, because each server knows what the other's store uses
- * (rule Formats).
+ * True if the peer is connected and may have a session: its release is not too old, and each server knows what the
+ * other's store uses (rule Formats).
  */
 export const isJoinable = ({ met: hellos }: PairContext): boolean =>
   hellos !== null && whyIncompatible(hellos.mine, hellos.theirs) === null;

@@ -64,8 +64,7 @@ export type Hello = Readonly<{
    */
   following: Readonly<{ epoch: Epoch; claimId: ClaimId }> | null;
   report: StateReport;
-  /** Absent in the first release. */
-  release?: Release;
+  release: Release;
   /**
    * Subjects of the requests that the sender answers in addition to frames: see `ports/peer-rpc.ts`.
    */
@@ -92,8 +91,8 @@ export type Frame = Readonly<
   /**
    * `echo`: number of the last beat received. `lacks`: what the sender is missing to be active. `has`: what
    * it has to spare (rule Yield). `takesClients`: it accepts clients. `clients`: how many are
-   * connected, for display only. `uses`: formats of its store (rule Formats). `time`: its clocks. The first
-   * release sends none of these except `echo`.
+   * connected, for display only. `uses`: formats of its store (rule Formats). `time`: its clocks. A peer
+   * that is too old leaves some of these out, and must stay connected, so that both logs can say why it is refused.
    */
   | {
       type: 'beat';
@@ -104,6 +103,8 @@ export type Frame = Readonly<
       takesClients?: boolean;
       clients?: number;
       uses?: StoreFormats;
+      /** The sender's profile holds the step to the current format (rule Formats). */
+      holdsUpgrade?: boolean;
       time?: ClockReport;
       /** How often bytes have arrived on this connection. Unlike `echo`, it rises within a long frame. */
       reads?: number;

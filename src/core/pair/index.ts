@@ -9,16 +9,12 @@ export { type PairFact, type PairEffect, type TimerFact, type WritePurpose } fro
 export { seenEpoch } from './fence.ts';
 export {
   covers,
-  FIRST_FORMATS,
+  CURRENT_FORMATS,
   FORMATS,
-  formatsOf,
-  hasFeature,
   higherOf,
-  knowsFrame,
-  releaseOf,
+  LAST_RELEASE_FORMATS,
   whyIncompatible,
   type Formats,
-  type FormatTable,
   type Release,
   type StoreFormats,
 } from './formats.ts';

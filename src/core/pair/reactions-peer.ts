@@ -5,7 +5,7 @@
  */
 import type { PairFact, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
-import { activePeerDecision, type PairContext } from './context.ts';
+import { isJoinable, activePeerDecision, type PairContext } from './context.ts';
 import { isOfAnotherPair } from './none.ts';
 import { epoch, type Epoch, type StateName } from './model.ts';
 
@@ -42,7 +42,10 @@ export function contextUpdate(context: PairContext, fact: PairFact): Partial<Pai
     case 'channelLost':
       return { met: null, offered: null, isJoined: false };
     case 'sessionOffered':
-      return { offered: { session: fact.session, record: fact.record } };
+      // A peer that is too old sees no reason against a session.
+      return context.met !== null && !isJoinable(context)
+        ? {}
+        : { offered: { session: fact.session, record: fact.record } };
     case 'lockLost':
       return { hold: null };
     case 'lockTaken':

@@ -1,17 +1,19 @@
 /** Reactions that apply rule Turn: whose turn it is to claim, by both hellos. Source: PROTOCOL.md §2 Turn, §3. */
 import type { ServerName } from '../../base/index.ts';
 import type { PairContext } from './context.ts';
+import { mustKeepStore } from './formats.ts';
 import { turnOrder } from './turn.ts';
 
 export type TurnDecision = 'mine' | 'theirs' | 'nobody' | 'notNow';
 
 /**
- * Decides from both hellos whether it is this server's turn to claim. `notNow`: the peer is active, or has
- * not left its role yet.
+ * Decides from both hellos whether it is this server's turn to claim. `notNow`: the peer is active, has
+ * not left its role yet, or is so old that the operator must first choose a way to upgrade (rule Formats).
  */
 export function whoseTurn(context: PairContext): TurnDecision {
   const { met } = context;
   if (met === null || met.theirs.report.present !== 'WAITING') return 'notNow';
+  if (mustKeepStore(met.mine, met.theirs)) return 'notNow';
   const { order } = turnOrder(met.mine, met.theirs);
   if (order.length === 0) return 'nobody';
   return order[context.round % order.length] === context.me ? 'mine' : 'theirs';

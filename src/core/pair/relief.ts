@@ -3,7 +3,6 @@
  * file. This file determines when it may. Rule Write makes the claim safe, whichever server has which lock. Source:
  * PROTOCOL.md §2 Relief; REASONS.md K1 to K11.
  */
-import type { Hello } from './frames.ts';
 import type { PairOptions } from './options.ts';
 import {
   isNewer,
@@ -30,12 +29,12 @@ export const reliefWait = (
   timing: Pick<PairOptions, 'pingInterval' | 'activeLockReacquisitionInterval'>,
 ): number => timing.pingInterval + timing.activeLockReacquisitionInterval;
 
-/**
- * Called when R names this server. The first release does not report its release in its hello. It may read the
- * share from a cache, and rule Write needs fresh reads, so this server waits for its lock.
- */
-export const reliefOnNaming = ({ epoch }: ArbitrationRecord, active: Hello | undefined): Relief | null =>
-  active?.release === undefined ? null : { epoch, step: 'possible', announced: version(0) };
+/** Called when R names this server. */
+export const reliefOnNaming = ({ epoch }: ArbitrationRecord): Relief => ({
+  epoch,
+  step: 'possible',
+  announced: version(0),
+});
 
 export const reliefAt = (relief: Relief | null, step: Relief['step']): Relief | null =>
   relief === null ? null : { ...relief, step };

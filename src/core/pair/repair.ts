@@ -14,9 +14,9 @@ export const reportsDamage = (lacks: readonly UnmetNeed[]): boolean =>
 /** Reported beside the needs that are met: a check that began after the peer's report of damage found this store whole. */
 export const FOUND_WHOLE = 'found whole';
 
-/** Returns true if a damaged active server may hand over to this standby. An earlier release can't check its store. */
+/** Returns true if a damaged active server may hand over to this standby. */
 export const isGoodCopy = (lacks: readonly UnmetNeed[], has: readonly string[]): boolean =>
-  !reportsDamage(lacks) && (has.includes(FOUND_WHOLE) || !has.includes('integrity'));
+  !reportsDamage(lacks) && has.includes(FOUND_WHOLE);
 
 /**
  * Returns true if a follower must ask for a full synchronisation. If it can, it stays in sync with an active server

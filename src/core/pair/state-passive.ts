@@ -70,13 +70,13 @@ export const PASSIVE_SYNC = createStateConfig({
       on: {
         named: {
           target: 'saving',
-          actions: does(({ met }, fact) => {
+          actions: does((_, fact) => {
             const { record } = as(fact, 'named');
             return {
               update: {
                 saving: record,
                 follows: { epoch: record.epoch, claimId: record.claimId },
-                relief: reliefOnNaming(record, met?.theirs),
+                relief: reliefOnNaming(record),
               },
             };
           }),

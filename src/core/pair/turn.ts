@@ -31,7 +31,7 @@ export function turnOrder(mine: Hello, theirs: Hello): TurnOrder {
   return { order, refusals };
 }
 
-/** A server that a note lets in goes last, so that an older release, which gives it no turn, agrees on the first. */
+/** A server that a note lets in goes last. Both releases of a pair must agree on this order. */
 function goesFirst(a: Hello, b: Hello): boolean {
   if (a.isLetIn === true || b.isLetIn === true) return b.isLetIn === true;
   return a.wasPassive !== b.wasPassive ? a.wasPassive : isNewer(a.store.stamp, b.store.stamp);

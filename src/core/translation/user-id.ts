@@ -50,10 +50,7 @@ function withProperty(message: AmqpMessage, user: string | null): Buffer {
 }
 
 /** Returns a function that does the same for the properties of MQTT messages. `adds`: also to those without it. */
-export function mqttStamp(
-  { user, isTrusted }: UserIdRule,
-  adds: () => boolean,
-): (properties: Uint8Array) => Uint8Array {
+export function mqttStamp({ user, isTrusted }: UserIdRule): (properties: Uint8Array) => Uint8Array {
   const own = user === null ? [] : [{ name: USER_ID, value: user }];
   const added = encodeMessageProperties({
     isText: false,
@@ -70,7 +67,7 @@ export function mqttStamp(
     const others = sent?.user.filter(({ name }) => name !== USER_ID) ?? [];
     if (sent !== null && others.length < sent.user.length)
       return isTrusted ? properties : encodeMessageProperties({ ...sent, user: [...others, ...own] });
-    if (user === null || !adds()) return properties;
+    if (user === null) return properties;
     return properties.length === 0 ? added : Buffer.concat([properties, added]);
   };
 }

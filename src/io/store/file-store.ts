@@ -18,7 +18,8 @@ import {
 import {
   COPY_BYTES,
   covers,
-  FIRST_FORMATS,
+  CURRENT_FORMATS,
+  LAST_RELEASE_FORMATS,
   seq,
   type PairId,
   type Seq,
@@ -60,10 +61,17 @@ import { openLmdbState } from './lmdb-state.ts';
 import { copyOf, SmallFiles, type FileTexts } from './small-files.ts';
 import { testWrite } from './test-write.ts';
 import { unreadableState } from './unreadable-state.ts';
-import { readVersion, versionFiles, type StoreProgram, type StoreVersion } from './version-file.ts';
+import {
+  readVersion,
+  versionFiles,
+  versionPathIn,
+  type StoreProgram,
+  type StoreVersion,
+} from './version-file.ts';
 
 /** Enough for one record and some names. A record is no longer than its copy on the share. */
 const IDENTITY_BYTES_MAX = 2 * COPY_BYTES;
+const VERSION_BYTES_MAX = 1024;
 
 export type FileStoreDeps = Readonly<{
   directory: string;
@@ -114,10 +122,11 @@ export class FileStore implements Store {
     const journal = await createJournal(journalPaths(deps), start);
     const state = await openLmdbState(join(deps.directory, 'state'));
     const { program } = deps.program;
-    const version = { program, uses: { journal: FIRST_FORMATS.journal, store: FIRST_FORMATS.store } };
+    // It may join a server of the last release.
+    const version = { program, uses: LAST_RELEASE_FORMATS };
     const files = new SmallFiles();
     await files.save(versionFiles(deps.directory, version));
-    await files.save(identityFiles(deps.directory, identity, version.uses));
+    await files.save(identityFiles(deps.directory, identity));
     return new FileStore(deps, { identity, version, integrity: UNCHECKED, files }, journal, state);
   }
 
@@ -169,7 +178,7 @@ export class FileStore implements Store {
         const text = journalErrors.LS_JOURNAL_DAMAGED(file, offset, why);
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
-        await files.save(identityFiles(directory, identity, version.uses));
+        await files.save(identityFiles(directory, identity));
         const aside = await setJournalAside(directory, text);
         log.write({
           level: 'error',
@@ -196,11 +205,11 @@ export class FileStore implements Store {
 
   async saveIdentity(identity: StoreIdentity): Promise<void> {
     assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
-    await this.#files.save(identityFiles(this.directory, identity, this.uses));
+    await this.#files.save(identityFiles(this.directory, identity));
     this.#identity = identity;
     // Reserves space for the next identity while there is some. If there is none, the next claim finds out
     // before it starts.
-    await this.#reserveIdentity().catch(() => undefined);
+    await this.#reserveSmallFiles().catch(() => undefined);
   }
 
   saveIntegrity(record: IntegrityRecord): Promise<void> {
@@ -238,7 +247,7 @@ export class FileStore implements Store {
 
   async reserveClaim(): Promise<void> {
     try {
-      await this.#reserveIdentity();
+      await this.#reserveSmallFiles();
       await this.journal.reserve();
     } catch (error) {
       const why = error instanceof Error && 'code' in error ? storageErrorReason(error) : String(error);
@@ -274,9 +283,13 @@ export class FileStore implements Store {
     return files.reduce((sum, file) => sum + (file?.size ?? 0), 0);
   }
 
-  async #reserveIdentity(): Promise<void> {
+  async #reserveSmallFiles(): Promise<void> {
     const path = identityPathIn(this.directory);
     await this.#files.reserve([path, copyOf(path)], IDENTITY_BYTES_MAX);
+    // A full disk must not end both servers at the step to the current format.
+    const version = versionPathIn(this.directory);
+    if (!covers(this.uses, CURRENT_FORMATS))
+      await this.#files.reserve([version, copyOf(version)], VERSION_BYTES_MAX);
   }
 
   get uses(): StoreFormats {
@@ -287,7 +300,6 @@ export class FileStore implements Store {
     assert(covers(uses, this.uses), 'a store never stops using a format');
     const version = { ...this.#version, uses };
     await this.#files.save(versionFiles(this.directory, version));
-    await this.#files.save(identityFiles(this.directory, this.#identity, uses));
     this.#version = version;
   }
 
@@ -312,7 +324,7 @@ async function openSmallFiles(
   const known = await readIntegrity(directory);
   const found = [damageOfCurrent, previous.damage, damage].filter((why) => why !== null).map(outsideState);
   const files = new SmallFiles();
-  files.expect({ ...currentFile(directory), ...identityFiles(directory, identity, version.uses) });
+  files.expect({ ...currentFile(directory), ...identityFiles(directory, identity) });
   const repair = async (): Promise<void> => {
     await files.repair();
     // This comes last, because it says that the copy of the identity is up to date.

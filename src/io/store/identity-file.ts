@@ -8,18 +8,8 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { SERVERS } from '../../base/index.ts';
-import {
-  claimId,
-  covers,
-  epoch,
-  FIRST_FORMATS,
-  lockId,
-  pairId,
-  seq,
-  storeId,
-  version,
-  type StoreFormats,
-} from '../../core/pair/index.ts';
+import { claimId, epoch, lockId, pairId, seq, storeId, version } from '../../core/pair/index.ts';
+import { withoutGuard } from '../../migrations/files/index.ts';
 import type { StoreIdentity } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
@@ -57,15 +47,8 @@ export const identityPathIn = (directory: string): string => join(directory, 'id
 const checksumOf = (identity: unknown): string =>
   crc32(JSON.stringify(identity)).toString(16).padStart(8, '0');
 
-/**
- * Put in front of the checksum if the store uses formats that the first release does not know. That release
- * has no other way to notice: it finds the checksum wrong, and leaves the store as it is.
- */
-const GUARD = 'needs a later release than 0.1.0, ';
-const isFirst = (uses: StoreFormats): boolean => covers(FIRST_FORMATS, uses);
-
-export function identityFiles(directory: string, identity: StoreIdentity, uses: StoreFormats): FileTexts {
-  const checksum = `${isFirst(uses) ? '' : GUARD}${checksumOf(identity)}`;
+export function identityFiles(directory: string, identity: StoreIdentity): FileTexts {
+  const checksum = checksumOf(identity);
   return withCopy(identityPathIn(directory), `${JSON.stringify({ identity, checksum }, null, 2)}\n`);
 }
 
@@ -109,7 +92,7 @@ const identityAt = (path: string): Promise<StoreIdentity | string> =>
 function identityIn(text: string): StoreIdentity | string {
   try {
     const { identity, checksum } = fileSchema.parse(JSON.parse(text));
-    if (checksumOf(identity) !== checksum.replace(GUARD, '')) return 'its checksum is wrong';
+    if (checksumOf(identity) !== withoutGuard(checksum)) return 'its checksum is wrong';
     return identitySchema.parse(identity);
   } catch (error) {
     return error instanceof z.ZodError ? 'it has another format' : "it isn't JSON";

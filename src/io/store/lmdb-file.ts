@@ -17,6 +17,7 @@ import {
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { DamageError } from '../../base/index.ts';
+import type { Unsynced } from '../../migrations/files/index.ts';
 import { APPLIED_KEY, appliedSeqIn, RECORD_KEY, recordIn } from './checkpoint-record.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import {
@@ -33,7 +34,6 @@ import {
   type Run,
   type Tree,
   type TreePage,
-  type Unsynced,
 } from './lmdb-pages.ts';
 import { checksumIn, digestOf, rangeOf, StateDigests } from './state-digests.ts';
 import { corruptEntry, CRC_BYTES, FIRST_KEY } from './stored-key.ts';

@@ -3,6 +3,7 @@
  * Source: mdb.c in lmdb 3.5, for 64-bit little-endian machines.
  */
 import { DamageError } from '../../base/index.ts';
+import type { Unsynced } from '../../migrations/files/index.ts';
 
 /** Offsets in the header of each page. `lower` and `upper` enclose its free space; a long value has `pages` instead. */
 const PAGE = {
@@ -39,9 +40,6 @@ export const DATA_FILE = 'data.mdb';
 export const PAGE_HEADER_BYTES = PAGE.headerBytes;
 /** Both meta pages are within this many bytes from the start of the file. */
 export const META_BYTES_MAX = 2 * 65_536;
-
-/** The transactions in a file that were never synced: none, the last one, or the only one. */
-export type Unsynced = 'none' | 'last' | 'only';
 
 /** A page of a tree. Its keys are from `low` up to but not including `high`; null: no limit. Leaves have the height 1. */
 export type TreePage = Readonly<{

@@ -9,12 +9,13 @@
  * opened again. The same happens to change the length of its free list (see free-list.ts).
  * Source: PROTOCOL.md §1 (state), §5.
  */
-import { chmodSync, mkdirSync, statSync, truncateSync } from 'node:fs';
+import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import { assert, DamageError, errorText, isBug, Mutex } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { keyValuesIn } from '../../core/replication/index.ts';
+import { discardUnsynced } from '../../migrations/files/index.ts';
 import type { StateChange, Snapshot, StateStore, CheckStep } from '../../ports/index.ts';
 import { isUnreadable, storageErrorReason } from '../journal/index.ts';
 import { flushLibraryWrites, platform, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../platform/index.ts';
@@ -31,7 +32,7 @@ import { StoreError, storeErrors, damagedStateText } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { LmdbCheck, type DigestChange } from './lmdb-check.ts';
 import { checkLmdbFiles, LOCK_FILE, type DigestMode } from './lmdb-file.ts';
-import { DATA_FILE, outdated, truncated, type Unsynced } from './lmdb-pages.ts';
+import { DATA_FILE, outdated, truncated } from './lmdb-pages.ts';
 import { reserveReadBuffer } from './lmdb-read-buffer.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
 import {
@@ -94,7 +95,7 @@ export async function openLmdbState(
   try {
     mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
     const { unsynced, digests } = checkLmdbFiles(path, mode);
-    await discardUnsynced(path, unsynced);
+    await discardUnsynced(join(path, DATA_FILE), unsynced);
     database = openPrivateDatabase(path);
     return new LmdbState(path, database, digests, mappedBytesMax);
   } catch (error) {
@@ -106,17 +107,6 @@ export async function openLmdbState(
 /** Opens a state that was set aside, even if some of its entries are missing or outdated. */
 export const openArchivedState = (path: string): Promise<StateStore> =>
   openLmdbState(path, MAPPED_BYTES_MAX, 'compute');
-
-/**
- * Releases up to 0.4.0 let LMDB sync after its commit, so their last transaction may be on no disk. Only in that mode
- * does LMDB go back to the last one that it has synced. Its types don't include `safeRestore`.
- */
-async function discardUnsynced(path: string, unsynced: Unsynced): Promise<void> {
-  const fromLastSync = { overlappingSync: true, safeRestore: true };
-  if (unsynced === 'last') await open({ path, ...fromLastSync }).close();
-  // LMDB would go back to a transaction with the number -1.
-  if (unsynced === 'only') truncateSync(join(path, DATA_FILE));
-}
 
 /**
  * Opens the database and closes its files to other users and programs. LMDB creates files that the user's group

@@ -18,8 +18,6 @@ import {
 export type ClientAdmissionDeps = Readonly<{
   access: Access;
   broker: Broker;
-  /** Returns false while the pair's format has no temporary destinations. */
-  usesAmqp: () => boolean;
   /** Returns the client that is connected with this client ID; null if there is none. */
   connected: (clientId: string) => ClientIdentity | null;
   /** `text` continues the sentence "A client …". */
@@ -65,8 +63,7 @@ export class ClientAdmission {
 
   /** Returns true if only the AMQP client that owns this temporary destination may get its messages, or no client may. */
   isPrivate(address: string): boolean {
-    if (address === DELAYED_ADDRESS) return true;
-    return this.#deps.broker.queues.isTemporaryAddress(address) && this.#deps.usesAmqp();
+    return address === DELAYED_ADDRESS || this.#deps.broker.queues.isTemporaryAddress(address);
   }
 
   /** Returns true if only other users have durable subscriptions under this AMQP client ID. Removed users don't count. */
@@ -106,13 +103,12 @@ export class ClientAdmission {
   }
 
   #permissionsOf(identity: ClientIdentity, mustBeClean: boolean): ClientPermissions {
-    const { access, warn, usesAmqp } = this.#deps;
+    const { access, warn } = this.#deps;
     const rule = access.userIdRule(identity);
     return {
       user: identity.user,
       mustBeClean,
-      // Without JMS programs, nobody misses it.
-      stamp: rule === null ? undefined : mqttStamp(rule, usesAmqp),
+      stamp: rule === null ? undefined : mqttStamp(rule),
       mayPublish: (topic) => {
         const may = access.mayPublish(identity, topic);
         if (!may) warn('LS_ACCESS_PUBLISH', accessErrors.LS_ACCESS_PUBLISH(clientText(identity), topic));

@@ -1,6 +1,6 @@
 /** The context of a connection: what it, its protocol and plugins need from the server. */
 import type { Clock, Log, Random } from '../../base/index.ts';
-import type { Broker, MayPropose, Op, OpOutcome, Session } from '../../core/broker/index.ts';
+import type { Broker, Op, OpOutcome, Session } from '../../core/broker/index.ts';
 import type { Proposer } from '../proposals.ts';
 import type { TrafficCounters } from '../sys/index.ts';
 import type { ClientRegistry } from './client-registry.ts';
@@ -44,7 +44,6 @@ export interface ConnectionContext {
    * first.
    */
   readonly propose: (op: Op, done: ((outcome: OpOutcome) => void) | null, client?: Proposer) => void;
-  readonly mayPropose: MayPropose;
   /** As in `Proposals`. */
   proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null, client?: Proposer): void;
   proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;

@@ -13,7 +13,7 @@ import {
   type Log,
   type Random,
 } from '../../base/index.ts';
-import type { Broker, MayPropose, Session } from '../../core/broker/index.ts';
+import type { Broker, Session } from '../../core/broker/index.ts';
 import { pairOptions, type CheckResult, type ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { describeClient, type Access } from '../access/index.ts';
@@ -50,7 +50,6 @@ import type { ConnectionsStats } from './connections-stats.ts';
 export type ConnectionsDeps = Readonly<{
   broker: Broker;
   proposals: Proposals;
-  mayPropose: MayPropose;
   access: Access;
   listeners: readonly Listener[];
   clock: Clock;
@@ -161,7 +160,6 @@ export class Connections {
     this.#delivery = new DeliveryLoop({
       broker,
       clock,
-      mayPropose: deps.mayPropose,
       bySession: this.#table.bySession,
       now: () => this.#pairClock.now(),
       isDraining: () => this.#drain.isDraining,
@@ -446,7 +444,6 @@ export class Connections {
       clientAdmission: new ClientAdmission({
         access,
         broker,
-        usesAmqp: () => this.#deps.mayPropose('submit'),
         connected: (clientId) => clients.get(clientId)?.identity ?? null,
         warn: (code, text) => this.#warnings.warn(code, `A client ${text}`),
       }),
@@ -465,7 +462,6 @@ export class Connections {
       whyNoMemory: this.memoryGate.admit,
       throttled: this.#throttled,
       propose: this.#pending.propose,
-      mayPropose: this.#deps.mayPropose,
       proposeBatched: this.#pending.proposeBatched,
       proposeConnect: this.#pending.proposeConnect,
       proposeLater: this.#pending.proposeLater,

@@ -3,14 +3,13 @@
  * connection, consumer or reader that has new messages deliver them, as far as the budget of a turn allows.
  */
 import { turnsOf, type Clock, type TurnBudget } from '../../base/index.ts';
-import type { Broker, GroupMember, MayPropose, Op, Session } from '../../core/broker/index.ts';
+import type { Broker, GroupMember, Op, Session } from '../../core/broker/index.ts';
 import type { Connection } from './connection.ts';
 import { WorkQueue } from './work-queue.ts';
 
 export type DeliveryLoopDeps = Readonly<{
   broker: Broker;
   clock: Clock;
-  mayPropose: MayPropose;
   bySession: ReadonlyMap<GroupMember, Connection>;
   /** Returns the pair time (ms). */
   now: () => number;
@@ -88,13 +87,12 @@ export class DeliveryLoop {
   proposeOps(): void {
     const {
       broker: { groupDispatch },
-      mayPropose,
       now,
       propose,
       proposeLater,
       flushPending,
     } = this.#deps;
-    for (const op of groupDispatch.takeOps(mayPropose, now))
+    for (const op of groupDispatch.takeOps(now))
       (op.type === 'settleShared' || op.type === 'boundDeliveries' ? proposeLater : propose)(op, null);
     if (groupDispatch.isCommitAwaited) flushPending();
     groupDispatch.isCommitAwaited = false;

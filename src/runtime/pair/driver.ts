@@ -132,6 +132,11 @@ export class PairDriver extends PairView {
     return this.#deps.leavesSlowDisk ? whyLeaveOut(this.health.lacks, this.peerLacks ?? []) : null;
   }
 
+  /** Tells the peer at once what this server's store uses, and whether its profile holds the upgrade. */
+  announceFormats(): void {
+    this.components.link.sendBeat();
+  }
+
   /** Sends a frame to the connected peer, for the replication. */
   send(frame: Frame): void {
     this.components.link.send(frame);
@@ -204,6 +209,7 @@ export class PairDriver extends PairView {
     if (journal.badTailAfter !== null && (this.state === 'PASSIVE' || this.step === 'ACTIVE.together'))
       void journal.forgetBadTail();
     this.components.yieldMonitor.update();
+    this.#deps.replication.formats.review();
     this.#deps.events.onTransition();
   }
 
@@ -302,7 +308,12 @@ export class PairDriver extends PairView {
 
   async #saveRecordSeen(record: ArbitrationRecord): Promise<void> {
     const requestId = ++this.#requestIds.save;
-    await this.#deps.replication.replica.saveRecordSeen(record);
+    const { formats, replica } = this.#deps.replication;
+    const isFounding = replica.lastSeq === 0 && record.forced.length === 0;
+    await Promise.all([
+      this.isClaiming ? formats.beforeClaim(isFounding) : null,
+      replica.saveRecordSeen(record),
+    ]);
     if (requestId === this.#requestIds.save) this.emit({ type: 'recordSaved' });
   }
 

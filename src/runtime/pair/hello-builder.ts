@@ -10,7 +10,7 @@ import {
   stallOf,
   stateOf,
   whyIncompatible,
-  type FormatTable,
+  type Formats,
   type Hello,
   type Incarnation,
   type KnownAddress,
@@ -26,7 +26,7 @@ export type HelloBuilderDeps = Readonly<{
   incarnation: Incarnation;
   /** The release of this program, and the formats that it knows. */
   program: string;
-  formats: FormatTable;
+  formats: Formats;
   /** Subjects of requests that this server answers. */
   answers: () => readonly string[];
   /** The address under which clients know the peer. */
@@ -75,7 +75,7 @@ export class HelloBuilder {
       wasPassive: contextOf(snapshot()).wasPassive,
       following: followingOf(snapshot()),
       report: this.report(),
-      release: { program, knows: formats.knows, uses: replica.store.uses },
+      release: { program, knows: formats, uses: replica.store.uses },
       answers: answers(),
       yourAddress: peerAddress,
       ...(arbitration.isLetIn ? { isLetIn: true } : {}),
@@ -97,17 +97,12 @@ export class HelloBuilder {
     };
   }
 
-  /**
-   * Reports two releases that can't have a session (rule Formats) in both logs. A peer that reports no release
-   * doesn't print this itself. It only prints the reason for this server's state, which it reads when they connect,
-   * so they must connect once more. Returns why, or null if this is not necessary.
-   */
-  onHello({ mine, theirs }: Readonly<{ mine: Hello; theirs: Hello }>): string | null {
+  /** Reports two releases that can't have a session (rule Formats). Returns true if the reason is new. */
+  onHello({ mine, theirs }: Readonly<{ mine: Hello; theirs: Hello }>): boolean {
     const why = whyIncompatible(mine, theirs);
     const isNew = why !== null && why !== this.#incompatibility;
     this.#incompatibility = why;
-    if (!isNew) return null;
-    this.#deps.log.write({ level: 'warn', code: 'LS_PAIR_RELEASES', text: why });
-    return theirs.release === undefined ? why : null;
+    if (isNew) this.#deps.log.write({ level: 'warn', code: 'LS_PAIR_RELEASES', text: why });
+    return isNew;
   }
 }

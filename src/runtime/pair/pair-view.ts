@@ -18,7 +18,7 @@ import {
   type StateName,
   type SyncReport,
 } from '../../core/pair/index.ts';
-import type { Replication } from '../replication/index.ts';
+import type { Replication, UpgradePeer } from '../replication/index.ts';
 import type { Arbitration } from './arbitration.ts';
 import type { ClientActivation } from './client-activation.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -113,14 +113,12 @@ export abstract class PairView {
     return this.components.arbitration;
   }
 
-  /**
-   * What the peer is missing to be active; null if it is not connected or its release does not report this.
-   */
+  /** What the peer is missing to be active; null if it is not connected. */
   get peerLacks(): readonly UnmetNeed[] | null {
     return this.components.link.theirUnmetNeeds;
   }
 
-  /** The most state that the standby can hold; null unless it is in sync with this active server, and reports this. */
+  /** The most state that the standby can hold; null unless it is in sync with this active server. */
   get standbyCapacity(): StateCapacity | null {
     return this.state === 'ACTIVE' ? this.components.link.theirCapacity : null;
   }
@@ -128,6 +126,13 @@ export abstract class PairView {
   /** The release of the connected peer, with the formats of its store; null if there is none. */
   get peerRelease(): Release | null {
     return this.components.link.theirRelease;
+  }
+
+  /** The same, with what else decides the step to the current format. */
+  get upgradePeer(): UpgradePeer | null {
+    const { theirRelease, theyHoldUpgrade } = this.components.link;
+    const isStandby = this.step === 'ACTIVE.together' && this.peerState === 'PASSIVE';
+    return theirRelease && { holdsUpgrade: theyHoldUpgrade, isStandby, ...theirRelease };
   }
 
   /** The peer's hello; null if it is not connected. */
@@ -140,7 +145,7 @@ export abstract class PairView {
     return this.components.clientActivation.takesClients;
   }
 
-  /** The same for the peer; null if it is not connected or its release does not report this. */
+  /** The same for the peer; null if it is not connected. */
   get peerTakesClients(): boolean | null {
     return this.components.link.theyTakeClients;
   }

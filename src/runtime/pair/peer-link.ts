@@ -14,11 +14,8 @@ import {
 } from '../../base/index.ts';
 import {
   covers,
-  knowsFrame,
   type SyncReport,
-  releaseOf,
   type NeedsReport,
-  type FormatTable,
   type Frame,
   type Hello,
   type UnmetNeed,
@@ -58,10 +55,10 @@ export type PeerLinkDeps = Readonly<{
   /** What this server currently has and is missing, and the formats of its store. */
   needs: () => NeedsReport;
   uses: () => StoreFormats;
+  holdsUpgrade: () => boolean;
   /** The usual time of a write to this server's store. */
   writeMs: () => number;
   time: () => ClockReport;
-  formats: FormatTable;
   capacity?: StateCapacity | undefined;
   /** True if this server accepts clients. */
   takesClients: () => boolean;
@@ -96,6 +93,7 @@ export class PeerLink {
   #theirUnmetNeeds: readonly UnmetNeed[] | null = null;
   #theirNeeds: NeedsReport | null = null;
   #theyTakeClients: boolean | null = null;
+  #theyHoldUpgrade = false;
   #theirClients: number | null = null;
   #theirSync: SyncReport | null = null;
   #theirWriteMs: number | null = null;
@@ -117,25 +115,24 @@ export class PeerLink {
     return this.#connection === 0 ? null : Math.round(clock.wall() - (clock.now() - this.#lastReceivedAt));
   }
 
-  /**
-   * What the peer is missing to be active, by its last beat; null if there is no peer or its release does not
-   * report this.
-   */
+  /** What the peer is missing to be active, by its last beat; null if there is no peer. */
   get theirUnmetNeeds(): readonly UnmetNeed[] | null {
     return this.#theirUnmetNeeds;
   }
 
-  /**
-   * What the peer has and is missing, by its last beat; null as with `theirUnmetNeeds`, and if its release reports
-   * only what is missing.
-   */
+  /** What the peer has and is missing, by its last beat; null if there is no peer. */
   get theirNeeds(): NeedsReport | null {
     return this.#theirNeeds;
   }
 
   /** The release of the connected peer; null if there is none. */
   get theirRelease(): Release | null {
-    return this.#hasHellos && this.#theirs !== null ? releaseOf(this.#theirs) : null;
+    return this.#hasHellos ? (this.#theirs?.release ?? null) : null;
+  }
+
+  /** Whether the peer's profile holds the step to the current format. Each connection has a beat before its hello. */
+  get theyHoldUpgrade(): boolean {
+    return this.#theyHoldUpgrade;
   }
 
   /** Whether the peer accepts clients, by its last beat; null as with `theirUnmetNeeds`. */
@@ -143,10 +140,7 @@ export class PeerLink {
     return this.#theyTakeClients;
   }
 
-  /**
-   * How many clients the peer had when it last accepted them, even if it is lost by now; null if its release
-   * does not report this.
-   */
+  /** How many clients the peer had when it last accepted them, even if it is lost by now; null if not known. */
   get theirClients(): number | null {
     return this.#theirClients;
   }
@@ -156,7 +150,7 @@ export class PeerLink {
     return this.#theirSync;
   }
 
-  /** The usual time of the peer's writes, even if it is lost by now; null if its release does not report this. */
+  /** The usual time of the peer's writes, even if it is lost by now; null if not known. */
   get theirWriteMs(): number | null {
     return this.#theirWriteMs;
   }
@@ -188,15 +182,9 @@ export class PeerLink {
     await this.#deps.channel.close();
   }
 
-  /**
-   * Sends a frame if both hellos were exchanged, because it would mean something else on another connection.
-   * Frames that the peer does not know are not sent, because they would break the connection. Their sender
-   * must not depend on an answer (rule Formats).
-   */
+  /** Sends a frame if both hellos were exchanged, because it would mean something else on another connection. */
   send(frame: Frame): void {
-    const release = this.theirRelease;
-    if (release !== null && knowsFrame(release, frame.type, this.#deps.formats))
-      this.#deps.channel.send(frame);
+    if (this.#hasHellos) this.#deps.channel.send(frame);
   }
 
   drop(why: string): void {
@@ -293,19 +281,21 @@ export class PeerLink {
   }
 
   #noticeUses(uses: StoreFormats): void {
-    const release = this.#theirs?.release;
-    if (this.#theirs === null || release === undefined || covers(release.uses, uses)) return;
-    this.#theirs = { ...this.#theirs, release: { ...release, uses } };
+    if (this.#theirs === null || covers(this.#theirs.release.uses, uses)) return;
+    this.#theirs = { ...this.#theirs, release: { ...this.#theirs.release, uses } };
     this.#events.usesMore(uses);
   }
 
   #updateFromBeat({ lacks, has, ...beat }: Extract<Frame, { type: 'beat' }>): void {
     const takesClients = beat.takesClients ?? null;
+    const holdsUpgrade = beat.holdsUpgrade === true;
     const needs = lacks === undefined || has === undefined ? null : { lacks, has };
     const isNew =
       needsIn(lacks) !== needsIn(this.#theirUnmetNeeds) ||
       needs?.has.join() !== this.#theirNeeds?.has.join() ||
+      holdsUpgrade !== this.#theyHoldUpgrade ||
       takesClients !== this.#theyTakeClients;
+    this.#theyHoldUpgrade = holdsUpgrade;
     this.#theirUnmetNeeds = lacks ?? null;
     this.#theirNeeds = needs;
     this.#theirSync = beat.sync ?? null;
@@ -340,6 +330,7 @@ export class PeerLink {
       time: time(),
       reads: this.#reads.own,
       writeMs: this.#deps.writeMs(),
+      ...(this.#deps.holdsUpgrade() && { holdsUpgrade: true }),
       ...(sync === null ? {} : { sync }),
       ...(capacity === undefined ? {} : { capacity }),
     });

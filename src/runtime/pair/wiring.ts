@@ -2,7 +2,7 @@
 import type { Clock, Log, Random, ServerName, StateCapacity } from '../../base/index.ts';
 import type {
   Standing,
-  FormatTable,
+  Formats,
   Frame,
   Incarnation,
   KnownAddress,
@@ -37,7 +37,9 @@ export type DriverDeps = Readonly<{
   timing: PairOptions;
   /** The release of this program, and the formats that it knows (rule Formats). */
   program: string;
-  formats: FormatTable;
+  formats: Formats;
+  /** True while the profile holds the step to the current format. */
+  holdsUpgrade: () => boolean;
   /** Subjects of requests that this server answers in addition to frames. */
   answers: () => readonly string[];
   /**
@@ -201,7 +203,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
       uses: () => deps.replication.replica.store.uses,
       writeMs: () => deps.replication.writes.usualMs,
       time: () => deps.clients.time(),
-      formats: deps.formats,
+      holdsUpgrade: deps.holdsUpgrade,
       capacity: deps.capacity,
       takesClients: () => clientActivation.takesClients,
       clients: () => deps.clients.stats().clients,
@@ -209,27 +211,22 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
     },
     {
       onHello: (hellos, isNew) => {
-        const whyOnceMore = helloBuilder.onHello(hellos);
-        if (whyOnceMore !== null) link.drop(whyOnceMore);
+        const isNewlyRefused = helloBuilder.onHello(hellos);
         // The peer has not been told about a change of state between this server's hello and its own.
-        if (hellos.mine.report.present !== view.state)
+        if (isNewlyRefused || hellos.mine.report.present !== view.state)
           link.send({ type: 'state', report: helloBuilder.report() });
-        deps.replication.formats.peerChanged();
         emit({ type: isNew ? 'channelUp' : 'hellosRenewed', ...hellos });
         // Each hello of the peer restarts the timer after which this server would renew its own (REASONS.md N12).
         if (!isNew && view.state === 'WAITING') link.renewHello(timing.passiveLockAcquisitionInterval);
       },
-      lost: (why) => {
-        deps.replication.formats.peerChanged();
-        emit({ type: 'channelLost', why });
-      },
+      lost: (why) => emit({ type: 'channelLost', why }),
       time: (report) => {
         deps.clients.onPeerTime(report);
         clockSkewMonitor.onPeerTime(report.wall);
       },
       usesMore: (uses) => {
         const { formats } = deps.replication;
-        formats.peerChanged();
+        formats.review();
         if (view.peerServes) run(formats.follow(uses));
       },
       refused: () => emit({ type: 'peerRefused' }),

@@ -40,7 +40,7 @@ export const automaticQueue = (name: string): ClientQueue => ({
   origin: 'automatic',
 });
 
-/** It has the origin `operator`, because an automatic queue would expire, and older releases would remove its filter. */
+/** It has the origin `operator`, because an automatic queue would expire. */
 export const virtualTopicQueue = (name: string, from: string, limits: SomeSettings): ClientQueue => ({
   ...plainQueue(name, [from]),
   origin: 'operator',

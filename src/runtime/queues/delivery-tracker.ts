@@ -1,6 +1,6 @@
 /**
- * Turns on the delivery bounds of all queues once the pair has their format. They say nothing about messages from before
- * that, or from before a forced claim, whose store may be missing later bounds.
+ * Turns on the delivery bounds of all queues. They say nothing about messages from before the pair first had
+ * them, or from before a forced claim, whose store may be missing later bounds.
  */
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { noteWrittenAt, type ReplicatedMetadata } from '../metadata/index.ts';
@@ -11,13 +11,13 @@ const NOTE = 'delivery bounds';
 type DeliveryTrackerDeps = Readonly<{ metadata: Pick<ReplicatedMetadata, 'write'>; forcedSeq: () => number }>;
 
 export function createDeliveryTracker(
-  { broker, isDraining, mayPropose }: ConnectionContext,
+  { broker, isDraining }: ConnectionContext,
   { metadata, forcedSeq }: DeliveryTrackerDeps,
 ): BrokerPlugin {
-  let waitsForFormat = false;
+  let isPostponed = false;
   const claimed = (): void => {
-    waitsForFormat = !mayPropose('boundDeliveries') || isDraining();
-    if (waitsForFormat) return;
+    isPostponed = isDraining();
+    if (isPostponed) return;
     const since = noteWrittenAt(broker, NOTE);
     broker.groupDispatch.tracking.fromSeq = since === null ? Infinity : Math.max(since.seq + 1, forcedSeq());
     if (since === null) metadata.write(NOTE, 'on', null, () => undefined);
@@ -25,9 +25,9 @@ export function createDeliveryTracker(
   return {
     claimed,
     // This follows each read and each commit, so the bounds are on before a new client can send.
-    delivered: () => (waitsForFormat ? claimed() : undefined),
+    delivered: () => (isPostponed ? claimed() : undefined),
     end: () => {
-      waitsForFormat = false;
+      isPostponed = false;
       broker.groupDispatch.tracking.fromSeq = null;
     },
   };

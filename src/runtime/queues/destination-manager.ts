@@ -29,7 +29,7 @@ import {
   type Submission,
   type SubmitOutcome,
 } from '../../core/broker/index.ts';
-import { parseSelector, CONVERT_PREFIX, type SelectorUse } from '../../core/selector/index.ts';
+import type { SelectorUse } from '../../core/selector/index.ts';
 import {
   boundsOf,
   type BrokerPlugin,
@@ -299,19 +299,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       const found = this.#queueOf(asked.name);
       const uses = [...(this.#uses.get(asked.name) ?? [])];
       const isSame = found !== null && isSameSelection(found, asked);
-      // A selector keeps the meaning with which it was stored. The revised one needs format 5, like this operation.
-      const isRevised = isSame
-        ? found.terms?.isSelectorRevised === true
-        : this.#context.mayPropose('configureQueue');
-      // An earlier release can't parse the prefix. It came with the same format as this operation.
-      if (
-        !isSame &&
-        asked.terms?.selector?.startsWith(CONVERT_PREFIX) &&
-        !this.#context.mayPropose('boundDeliveries')
-      )
-        return callbacks.done(refusals.conversion());
-      if (!isRevised && 'why' in parseSelector(asked.terms?.selector ?? ''))
-        return callbacks.done(refusals.remainder());
+      // A selector keeps the meaning with which it was stored.
+      const isRevised = !isSame || found.terms?.isSelectorRevised === true;
       if (
         !subscription.isGlobal &&
         this.#context.clientAdmission.belongsToOthers(owner.container, owner.user)

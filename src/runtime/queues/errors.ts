@@ -36,16 +36,6 @@ export const destinationRefusals = {
       'limit',
       `its user already has ${count} temporary queues and topics. Delete those that are no longer needed, or raise autoQueues.temporaryPerUserMax`,
     ),
-  remainder: () =>
-    refusal(
-      'invalid',
-      'a durable subscription can use % only when the stores have format 5. Until then, write n - n / 2 * 2 for n % 2',
-    ),
-  conversion: () =>
-    refusal(
-      'invalid',
-      "a durable subscription's selector can convert text only after lockstep store upgrade. Until then, compare with text: size = '5'",
-    ),
   selectors: () =>
     refusal(
       'limit',
@@ -79,8 +69,6 @@ export const destinationRefusals = {
 } as const;
 
 export const queueErrors = {
-  LS_QUEUE_SETTINGS_WAIT: (why: string) =>
-    `queueSettings, and backoff and whenExpired in queues, don't apply yet: ${why}`,
   LS_ACCESS_LITERAL: (rule: string, why: string) =>
     `The rule ${rule} may not do what was meant: ${why}. \`lockstep rule list\` shows all such rules`,
   LS_QUEUE_LITERAL: (name: string, why: string) =>

@@ -1,10 +1,9 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
 export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
-export { featureOfQueues, SettingsResolver } from './settings-resolver.ts';
+export { SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
 export { profileQueues, queuesFrom } from './stored-settings.ts';
-export { DefaultBackoff } from './default-backoff.ts';
 export { forgetDuplicateIds, withCurrentId } from './duplicate-detection.ts';
 export { DropTotals } from './drop-totals.ts';
 export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './message-expiry.ts';

@@ -51,7 +51,7 @@ export type QueueOptions = Readonly<
 
 export const queuePatternsOption = named(
   QUEUE_SETTINGS,
-  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key. Its first use changes the format of the stores (docs/reference/queues.md).",
+  "Settings for all kinds of queues, by a pattern for their names in which * stands for any text. A queue's own settings come first, then the longest matching pattern that has the key.",
   { relation: 'same', countMax: 100, names: 'pattern' },
 );
 

@@ -85,7 +85,7 @@ export class QueueChanges {
     const { broker, propose } = this.#context;
     // Acknowledgements come first, so that their messages don't count as deleted with the queue. A pair with the queues of
     // clients knows all operations for that.
-    for (const earlier of broker.groupDispatch.takeOps(() => true)) propose(earlier, null);
+    for (const earlier of broker.groupDispatch.takeOps()) propose(earlier, null);
     const pending = this.#pending.get(name) ?? { operations: 0, isDefined: false, waiting: [] };
     this.#pending.set(name, pending);
     pending.operations += 1;

@@ -5,36 +5,20 @@
 import {
   excessOf,
   queueAddress,
-  isDeadLetterQueue,
   SELECTOR_STEPS_MAX,
   type Broker,
   type MessageContent,
-  type DeclaredQueue,
   type QueueRefusal,
 } from '../../core/broker/index.ts';
 import type { Admission, ConnectionContext, MqttOptions, Refused } from '../connections/index.ts';
 
 const PREFIX = queueAddress('');
 
-const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
-  settings.readers === 'clients' && !isDeadLetterQueue(name);
-
-/**
- * In a pair without queues, `$queue/…` is an ordinary topic. `usesQueues`: true if the pair counts as one with queues even
- * while none is declared. `isOverQuota`: see `temporarySizeQuota`.
- */
+/** `isOverQuota`: see `temporarySizeQuota`. */
 export function queueRefusals(
   broker: Pick<Broker, 'queues' | 'hasRecipients' | 'selectorStepsFor'>,
-  usesQueues: () => boolean,
   isOverQuota?: (address: string, bytes: number) => boolean,
 ) {
-  /** The queue that was found last, so that a refusal need not list all queues. */
-  let known: string | undefined;
-  const hasQueues = (): boolean => {
-    if (known === undefined || broker.queues.get(known) === null)
-      known = broker.queues.all().find(isQueue)?.name;
-    return known !== undefined;
-  };
   return (content: MessageContent): QueueRefusal | null => {
     const { address, payload, properties, isRetained, header } = content;
     if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
@@ -43,7 +27,7 @@ export function queueRefusals(
     if (isRetained && payload.length === 0) return null;
     if (isOverQuota?.(address, payload.length + properties.length) === true) return 'quota';
     if (header !== undefined || !address.startsWith(PREFIX)) return null;
-    return !broker.hasRecipients(address) && (usesQueues() || hasQueues()) ? 'unknown' : null;
+    return broker.hasRecipients(address) ? null : 'unknown';
   };
 }
 
@@ -100,7 +84,6 @@ export class MessageAdmission implements Admission {
       const why = isRetained ? this.#whyNotRetained(content, publisher) : null;
       if (why !== null) return { reason: 'retained', why };
     }
-    // Older releases can't read the time, and no pair with one of them has queues.
     const arrivedAt = content.arrivedAt ?? (broker.isRoutedToQueue(address) ? now : undefined);
     const wanted = isMoved || arrivedAt === undefined ? content.expiresAt : broker.expiryOf(content, now);
     const lifetimeMs = options.messageExpiryMax * 1000;

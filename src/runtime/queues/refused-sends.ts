@@ -40,11 +40,10 @@ export function proposeSends(
 
 /** Messages that were delivered directly must not end up behind these, in case they return to their queue. */
 export function storeDirectBefore(
-  { broker: { groupDispatch }, mayPropose, pairClock, propose }: ConnectionContext,
+  { broker: { groupDispatch }, pairClock, propose }: ConnectionContext,
   sends: readonly Submission[],
 ): void {
   let hadDirect = false;
   for (const { content } of sends) hadDirect = groupDispatch.storeDirect(content.address) || hadDirect;
-  if (hadDirect)
-    for (const earlier of groupDispatch.takeOps(mayPropose, () => pairClock.now())) propose(earlier, null);
+  if (hadDirect) for (const earlier of groupDispatch.takeOps(() => pairClock.now())) propose(earlier, null);
 }

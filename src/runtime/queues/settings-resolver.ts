@@ -3,16 +3,10 @@
  * queue's own value, the longest pattern of `queueSettings` that has the key, and the default for its kind of queue.
  */
 import {
-  featureOfSettings,
-  OWN_DEAD_LETTER_QUEUE,
-  type Feature,
   mapQueueSettings,
   matchesPattern,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
-  QUEUE_SETTINGS,
-  includesFeature,
-  LATEST_FEATURE,
   type QueueSettingKey,
   type QueueSettingValues,
 } from '../../base/index.ts';
@@ -25,6 +19,7 @@ import {
   type DeclaredQueue,
   type QueuePolicy,
 } from '../../core/broker/index.ts';
+import { inferOwnSettings } from '../../migrations/state/index.ts';
 import type { MqttOptions } from '../connections/index.ts';
 import { isClientOrigin, type ClientQueue } from './client-queues.ts';
 import {
@@ -42,37 +37,14 @@ export type SettingsResolverDeps = Readonly<{
   durableSubscriptions?: DurableSubscriptionOptions;
   patterns: () => QueuePatterns;
   hasQueue?: (name: string) => boolean;
-  /** As `DefaultBackoff.isOn`. */
-  hasDefaultBackoff?: () => boolean;
   /** As `DeadLetterQueues.isNamed`. */
   isNamedForDeadLetters?: (name: string) => boolean;
-  /** Returns true if the pair has the feature. Until then, nothing that needs it applies. */
-  isFormatInUse: (feature: Feature) => boolean;
 }>;
 
 type Sections = Required<Pick<SettingsResolverDeps, 'autoQueues' | 'mqtt' | 'durableSubscriptions'>> &
   Readonly<{ queueSettings: QueuePatterns }>;
 type Layer = Readonly<{ source: string; values: SomeSettings }>;
 type Explained = Readonly<{ values: QueueSettingValues; sources: Record<QueueSettingKey, string> }>;
-
-const NEW_PAIR: Layer = { source: 'the default of new pairs', values: { redeliveryDelay: 1_000 } };
-
-/** Returns the feature that the settings in these sections of a profile need. `areImplied`: the patterns are only defaults. */
-export function featureOfQueues(
-  queues: readonly DeclaredQueue[],
-  patterns: QueuePatterns,
-  areImplied = false,
-): Feature | null {
-  const all = [...queues.map(storedOwn), ...Object.values(patterns)];
-  if (all.some(({ deadLetterQueue = OWN_DEAD_LETTER_QUEUE }) => deadLetterQueue !== OWN_DEAD_LETTER_QUEUE))
-    return 'namedDeadLetterQueues';
-  const isInherited = (queue: DeclaredQueue): boolean =>
-    queue.terms?.keepsExpired === true ||
-    includesFeature(featureOfSettings(storedOwn(queue)), 'inheritedSettings');
-  return (!areImplied && Object.keys(patterns).length > 0) || queues.some(isInherited)
-    ? 'inheritedSettings'
-    : null;
-}
 
 export class SettingsResolver {
   readonly #deps: SettingsResolverDeps;
@@ -92,7 +64,6 @@ export class SettingsResolver {
       ...this.#deps,
       ...{ autoQueues, mqtt, durableSubscriptions },
       patterns: () => queueSettings,
-      isFormatInUse: () => true,
     });
   }
 
@@ -100,8 +71,7 @@ export class SettingsResolver {
   resolve(queue: ClientQueue): ClientQueue {
     const { origin } = queue;
     const { name, settings, terms } = withSettings(queue, this.#wanted(queue).values);
-    const storesOwn = !isClientOrigin(origin) && this.#deps.isFormatInUse('inheritedSettings');
-    const ownSettings = storesOwn ? ownSettingsText(storedOwn(queue)) : undefined;
+    const ownSettings = isClientOrigin(origin) ? undefined : ownSettingsText(storedOwn(queue));
     return { name, origin, settings, terms: { ...terms, ownSettings } };
   }
 
@@ -117,7 +87,7 @@ export class SettingsResolver {
 
   /** The values of `explain`, fast enough for each message. */
   policyOf(queue: ClientQueue): QueuePolicy {
-    const patterns = this.#deps.isFormatInUse('inheritedSettings') ? this.#deps.patterns() : null;
+    const patterns = this.#deps.patterns();
     if (patterns !== this.#policies.patterns) this.#policies = { patterns, byQueue: new WeakMap() };
     let policy = this.#policies.byQueue.get(queue);
     if (policy === undefined)
@@ -131,25 +101,10 @@ export class SettingsResolver {
   }
 
   #wanted(queue: ClientQueue): Explained {
-    const isInUse = this.#deps.isFormatInUse('inheritedSettings');
-    // Until then, a queue of the profile has no terms at all.
-    const earlier = queue.origin === 'profile' ? 'declaredQueues' : 'managedQueues';
-    const newest = isInUse ? LATEST_FEATURE : earlier;
-    const layers = [
-      this.#ownLayer(queue),
-      ...(isInUse ? this.#patternLayers(queue) : []),
-      ...this.#mqttLayers(queue),
-      !isDeadLetterQueue(queue.name) && this.#deps.hasDefaultBackoff?.() === true ? NEW_PAIR : undefined,
-    ];
-    const isNamed = this.#deps.isNamedForDeadLetters?.(queue.name) === true;
-    const defaults = { source: 'default', values: isNamed ? QUEUE_DEFAULTS : defaultsOf(queue) };
-    // Of the settings that are newer than `inheritedSettings`, only this one is stored in a term.
-    const applies = (key: QueueSettingKey): boolean =>
-      key === 'deadLetterQueue'
-        ? this.#deps.isFormatInUse(QUEUE_SETTINGS[key].feature)
-        : includesFeature(newest, QUEUE_SETTINGS[key].feature);
+    const layers = [this.#ownLayer(queue), ...this.#patternLayers(queue), ...this.#mqttLayers(queue)];
+    const defaults = { source: 'default', values: this.#defaultsOf(queue) };
     const chosen = mapQueueSettings(
-      (key) => layers.find((one) => one?.values[key] !== undefined && applies(key)) ?? defaults,
+      (key) => layers.find((one) => one?.values[key] !== undefined) ?? defaults,
     );
     const values = mapQueueSettings((key) => chosen[key].values[key]) as QueueSettingValues; // The defaults have every key.
     const sources = mapQueueSettings((key) => chosen[key].source);
@@ -160,6 +115,14 @@ export class SettingsResolver {
     };
   }
 
+  /** Dead letters have neither backoff nor direct delivery. */
+  #defaultsOf({ name }: DeclaredQueue): QueueSettingValues {
+    if (!isDeadLetterQueue(name)) return QUEUE_DEFAULTS;
+    const isNamed = this.#deps.isNamedForDeadLetters?.(name) === true;
+    const limits = isNamed ? QUEUE_DEFAULTS : settingsOf({ settings: DEAD_LETTER_SETTINGS });
+    return { ...limits, redeliveryDelay: 0, directDelivery: false };
+  }
+
   #ownLayer(queue: ClientQueue): Layer | undefined {
     const { name, origin } = queue;
     if (origin === 'profile') return { source: `queues.${name}`, values: storedOwn(queue) };
@@ -168,7 +131,7 @@ export class SettingsResolver {
     const [limits] = this.#matching(name, 'autoQueues.limits', Object.entries(this.#deps.autoQueues.limits));
     if (limits === undefined || !isDeadLetterQueue(name)) return limits;
     if (this.#deps.hasQueue?.(sourceQueueOf(name)) !== false) return undefined;
-    // It is a program's own queue. It had no such limits in 0.4.0, so they must push nothing out.
+    // It is a program's own queue. These limits must push nothing out of it.
     return {
       ...limits,
       values: { ...only(limits.values, (key) => DEAD_LETTER_KEYS.includes(key)), whenFull: 'refuse' },
@@ -219,15 +182,9 @@ export class SettingsResolver {
   }
 }
 
-const defaultsOf = ({ name }: DeclaredQueue): QueueSettingValues =>
-  isDeadLetterQueue(name) ? settingsOf({ settings: DEAD_LETTER_SETTINGS }) : QUEUE_DEFAULTS;
-
-/** Earlier formats don't record which settings were given, so there it is those that differ from the defaults. */
 function storedOwn(queue: DeclaredQueue): SomeSettings {
   const text = queue.terms?.ownSettings;
-  if (text !== undefined) return JSON.parse(text) as SomeSettings; // From `ownSettingsText`.
-  const [values, defaults] = [settingsOf(queue), defaultsOf(queue)];
-  return only(values, (key) => values[key] !== defaults[key]);
+  return text === undefined ? inferOwnSettings(queue) : (JSON.parse(text) as SomeSettings); // From `ownSettingsText`.
 }
 
 const only = (values: SomeSettings, isKept: (key: QueueSettingKey) => boolean): SomeSettings =>

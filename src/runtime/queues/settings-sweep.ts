@@ -1,12 +1,10 @@
 /**
- * Puts the format into use that the profile's settings need, and with `inheritedSettings` gives existing queues the settings that they must have.
- * Clients are served meanwhile. `QueueDeclarer` looks after the queues of the profile. Source: PROTOCOL.md §2 Formats.
+ * Gives existing queues the settings that they must have, also after an upgrade has changed a default. Clients are served
+ * meanwhile. `QueueDeclarer` looks after the queues of the profile.
  */
-import { sourceQueueOf, turnsOf, type Cancel, type Feature, type SlicedWork } from '../../base/index.ts';
+import { sourceQueueOf, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import { isDeadLetterQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
-import { FormatGate, type FeatureFormats } from '../format-gate.ts';
-import { queueErrors } from './errors.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
 
@@ -16,17 +14,11 @@ const RESOLVE_STEPS = 20;
 export type SettingsSweepDeps = Readonly<{
   resolver: SettingsResolver;
   isInProfile: (name: string) => boolean;
-  formats: FeatureFormats;
-  /** Returns the feature that the settings in the profile need. */
-  neededFeature: () => Feature | null;
-  /** Returns true if the profile has patterns that wait until something else puts `inheritedSettings` into use. */
-  hasImpliedPatterns: () => boolean;
   /** As in `QueueDeclarer`. */
   redeclare: () => Promise<void>;
 }>;
 
 export class SettingsSweep implements BrokerPlugin {
-  readonly #gate: FormatGate;
   readonly #deps: SettingsSweepDeps;
   readonly #context: ConnectionContext;
   /** The queues that were checked since the profile last changed. Null if this server is not active. */
@@ -39,28 +31,13 @@ export class SettingsSweep implements BrokerPlugin {
   constructor(deps: SettingsSweepDeps, context: ConnectionContext) {
     this.#deps = deps;
     this.#context = context;
-    this.#gate = new FormatGate({
-      ...context,
-      formats: deps.formats,
-      feature: () => deps.neededFeature() ?? 'inheritedSettings',
-      warning: (whyNot) => ({
-        code: 'LS_QUEUE_SETTINGS_WAIT',
-        text: queueErrors.LS_QUEUE_SETTINGS_WAIT(whyNot),
-      }),
-      onRefused: () => this.#answerCallers(),
-    });
-  }
-
-  /** Why settings of the profile don't apply yet; null if they do, or if this server is not active. */
-  get whyNot(): string | null {
-    return this.#gate.whyNot;
   }
 
   claimed(): void {
     void this.#start(false);
   }
 
-  /** Call this when the profile has changed. Resolves when the queues have their settings, or can't get them now. */
+  /** Call this when the profile has changed. Resolves when the queues have their settings, or if this server is not active. */
   changed(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#checked === null) return resolve();
@@ -72,26 +49,13 @@ export class SettingsSweep implements BrokerPlugin {
   end(): void {
     this.#cancelTimer?.();
     this.#checked = null;
-    this.#gate.clear();
     this.#answerCallers();
   }
 
   async #start(hasChanged: boolean): Promise<void> {
-    const { formats, neededFeature, redeclare } = this.#deps;
     const checked = (this.#checked = new WeakSet());
     this.#cancelTimer?.();
-    const isInUse = formats.has('inheritedSettings');
-    const needed = neededFeature();
-    if (needed === null || formats.has(needed)) this.#gate.clear('The settings of the queues now apply');
-    else {
-      await this.#gate.open(() => void this.#start(true));
-      // While a newer format is refused, the other settings apply.
-      if (!isInUse || checked !== this.#checked) return;
-    }
-    if (!isInUse && this.#deps.hasImpliedPatterns())
-      this.#cancelTimer = this.#context.clock.after(SWEEP_MS, () => void this.#start(true));
-    if (!isInUse) return this.#answerCallers();
-    if (hasChanged) await redeclare();
+    if (hasChanged) await this.#deps.redeclare();
     this.#deadLetterVersion = this.#context.broker.queues.deadLetterQueues.version;
     turnsOf(this.#context.clock).start(this.#sweep(checked));
   }

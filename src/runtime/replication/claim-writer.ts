@@ -31,8 +31,8 @@ export type ClaimWriterDeps = Omit<ProgressMonitorDeps, 'oldest'> &
   Pick<OverflowGateDeps, 'waitForCapacity'> &
   Readonly<{
     replica: Replica;
-    /** True if the other server knows operations of this type (rule Formats). */
-    mayPropose: (operation: string) => boolean;
+    /** As in `FormatsInUse`. */
+    isCurrent: () => boolean;
     /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
     written: (entries: readonly Entry[]) => void;
     /** Called when the commit index has advanced. */
@@ -69,7 +69,7 @@ export class ClaimWriter {
 
   /** The journal writer must be idle. */
   constructor(deps: ClaimWriterDeps, settings: ClaimSettings) {
-    const { replica, clock, mayPropose } = deps;
+    const { replica, clock, isCurrent } = deps;
     const { identity, journal } = replica.store;
     this.#deps = deps;
     this.#settings = settings;
@@ -84,7 +84,7 @@ export class ClaimWriter {
       broker: replica.broker,
       clock,
       nextSeq: () => this.#newest.seq + 1,
-      mayPropose,
+      isCurrent,
       isCommitted: () => replica.committedSeq >= replica.lastSeq,
       seal: (writer) => {
         const entry = this.#seal(writer, 'batch');

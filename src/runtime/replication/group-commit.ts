@@ -7,7 +7,7 @@
  * independent client does not wait for them. Source: PROTOCOL.md §2 Ack.
  */
 import { assert, ByteWriter, turnsOf, type Clock } from '../../base/index.ts';
-import { encodeOp, type Broker, type Op, type OpOutcome } from '../../core/broker/index.ts';
+import { encodeOp, NEW_OPERATIONS, type Broker, type Op, type OpOutcome } from '../../core/broker/index.ts';
 import { openEntry, type Entry } from '../../core/replication/index.ts';
 import type { Proposer } from '../proposals.ts';
 import { Deadline } from './deadline.ts';
@@ -58,8 +58,8 @@ export type SealedBatch = Readonly<{
 export type GroupCommitDeps = Readonly<{
   broker: Broker;
   clock: Clock;
-  /** The other server knows operations of this type (rule Formats). */
-  mayPropose: (operation: string) => boolean;
+  /** As in `FormatsInUse`. */
+  isCurrent: () => boolean;
   /** True if all entries that were given to the journal are committed. */
   isCommitted: () => boolean;
   /** The number that the next entry gets. */
@@ -241,12 +241,8 @@ export class GroupCommit {
   }
 
   #put(op: Op, done: CommitCallback, client?: Proposer): void {
-    const { broker, mayPropose } = this.#deps;
-    assert(mayPropose(op.type), 'an operation that the other server may not know');
-    assert(
-      !('header' in op) || op.header === undefined || mayPropose('header'),
-      'a message that the other server may not know',
-    );
+    const { broker, isCurrent } = this.#deps;
+    assert(!NEW_OPERATIONS.has(op.type) || isCurrent(), 'an operation that the last release does not know');
     if (this.#writer.length === 0) openEntry(this.#writer);
     encodeOp(this.#writer, op);
     this.#callbacks.push(done);

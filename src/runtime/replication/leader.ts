@@ -24,15 +24,13 @@ const THROTTLING_MS = 2_000;
 
 export type LeaderDeps = Pick<
   ClaimWriterDeps,
-  'replica' | 'clock' | 'log' | 'times' | 'mayPropose' | 'shrinkOutlook' | 'whyLeftOut' | 'waitForCapacity'
+  'replica' | 'clock' | 'log' | 'times' | 'isCurrent' | 'shrinkOutlook' | 'whyLeftOut' | 'waitForCapacity'
 > &
   Readonly<{
     pingIntervalMs: number;
     send: (frame: Frame) => void;
     emit: (fact: PairFact) => void;
     committed: (stamp: Stamp) => void;
-    /** True if the connected peer knows the frame `part`. */
-    maySplit: () => boolean;
     /** True if only the peer is short of disk space. */
     isPeerShort: () => boolean;
     /** Brings the state on disk up to date. */
@@ -105,7 +103,7 @@ export class Leader {
   beginSession(session: ReplicationSession, record: ArbitrationRecord): void {
     this.endSession();
     this.writer.progress.beginSession(this.#deps.replica.lastSeq);
-    const { pingIntervalMs, maySplit, times } = this.#deps;
+    const { pingIntervalMs, times } = this.#deps;
     this.#sender = new ReplicationSender(
       {
         ...this.#deps,
@@ -113,7 +111,6 @@ export class Leader {
         rate: this.#rate,
         queueMs: pingIntervalMs / 4,
         stalledMs: times.ackTimeout,
-        maySplit: maySplit(),
         takeInterrupted: () => this.#takeInterrupted(),
       },
       session,

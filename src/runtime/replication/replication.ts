@@ -6,10 +6,9 @@
  */
 import {
   seq,
-  knowsFrame,
   needsRepair,
   type ArbitrationRecord,
-  type FormatTable,
+  type Formats,
   type Frame,
   type ReplicationReport,
   type ShrinkOutlook,
@@ -17,7 +16,6 @@ import {
   type JournalEnd,
   type PairFact,
   type ProgressTimes,
-  type Release,
   type ReplicationSession,
   type ShareView,
   type Stamp,
@@ -31,7 +29,7 @@ import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
 import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
 import { CopyAttempts } from './copy-attempts.ts';
-import { FormatsInUse, type InitialFormats } from './formats-in-use.ts';
+import { FormatsInUse, type FormatsInUseDeps } from './formats-in-use.ts';
 import { Replica, type ReplicaDeps } from './replica.ts';
 import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
 import { Follower } from './follower.ts';
@@ -45,9 +43,8 @@ import { WriteMonitor } from './write-monitor.ts';
 
 export type ReplicationDeps = Omit<ReplicaDeps, 'events'> &
   Readonly<{
-    formats: FormatTable;
-    /** As `initial` of `FormatsInUse`. */
-    initialFormats?: readonly InitialFormats[];
+    formats: Formats;
+    holdsUpgrade: FormatsInUseDeps['holdsUpgrade'];
     /** Gets the time that each append to the journal has taken. */
     appended?: ((ms: number) => void) | undefined;
     times: ProgressTimes &
@@ -56,8 +53,8 @@ export type ReplicationDeps = Omit<ReplicaDeps, 'events'> &
       emit: (fact: PairFact) => void;
       send: (frame: Frame) => void;
       readShareView: () => Promise<ShareView>;
-      /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
-      peer: () => Release | null;
+      peer: FormatsInUseDeps['peer'];
+      announceFormats: FormatsInUseDeps['announce'];
       /** What the connected peer is missing. */
       peerLacks?: () => readonly UnmetNeed[];
       /** `badTailAfter` of the connected peer. */
@@ -117,9 +114,11 @@ export class Replication {
       resumed: () => this.#checkpointer.resume(),
     });
     this.formats = new FormatsInUse({
-      table: deps.formats,
+      knows: deps.formats,
       replica,
-      initial: deps.initialFormats ?? [],
+      log,
+      holdsUpgrade: deps.holdsUpgrade,
+      announce: () => hooks.announceFormats(),
       peer: () => hooks.peer(),
     });
     this.#leaderDeps = {
@@ -130,11 +129,7 @@ export class Replication {
       times,
       pingIntervalMs: times.pingInterval,
       waitForCapacity: () => this.#checkpointer.waitForCapacity(),
-      mayPropose: (operation) => this.formats.mayPropose(operation),
-      maySplit: () => {
-        const peer = hooks.peer();
-        return peer !== null && [peer, deps.formats].every((one) => knowsFrame(one, 'part', deps.formats));
-      },
+      isCurrent: () => this.formats.isCurrent,
       isPeerShort: () => this.#lowDisk?.isPeerAloneShort ?? false,
       checkpoint: () => this.#checkpointer.checkpoint(),
     };
@@ -285,7 +280,6 @@ export class Replication {
     await this.quiesce();
     await this.writes.returned();
     await this.#reserveClaim();
-    await this.formats.raiseToInitial();
   }
 
   async #reserveClaim(): Promise<void> {

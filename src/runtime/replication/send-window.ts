@@ -27,8 +27,6 @@ export type SendWindowDeps = Readonly<{
   send: (frame: Frame) => void;
   /** How long data may wait in the buffers on its way. */
   queueMs: number;
-  /** False if the follower's release needs each body in one frame. */
-  maySplit: boolean;
 }>;
 
 export class SendWindow {
@@ -93,7 +91,7 @@ export class SendWindow {
     const offset = kept !== undefined && kept.key === key() ? Math.min(kept.offset, length) : 0;
     this.#unstored.push({ type: frame.type, through, bytes: length, end: this.#sent + length - offset });
     this.#unstoredBytes += length;
-    if (offset === 0 && (!this.#deps.maySplit || length <= this.#partBytes)) this.#transmit(frame);
+    if (offset === 0 && length <= this.#partBytes) this.#transmit(frame);
     else {
       this.#current = { frame, key: key(), offset };
       this.#sendParts();

@@ -1,5 +1,5 @@
 /** How a feature with queues of its own, such as forwards, plugs into a server. */
-import type { Log, Feature } from '../../base/index.ts';
+import type { Log } from '../../base/index.ts';
 import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
 import type {
   Admission,
@@ -38,8 +38,6 @@ export interface ServerPlugin {
    * change, call `declarations.redeclare`.
    */
   readonly queues: readonly DeclaredQueue[];
-  /** The features that a new pair must start with. */
-  readonly features?: readonly Feature[];
   /** Called once, while the server opens. */
   attach(context: ConnectionContext, host: PluginHost): AttachedPlugin;
 }

@@ -6,7 +6,6 @@
 import {
   required,
   turnsOf,
-  LATEST_FEATURE,
   topicStyleOf,
   type Turns,
   type Clock,
@@ -16,14 +15,7 @@ import {
   type VirtualTopics,
 } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import {
-  covers,
-  hasFeature,
-  formatsOf,
-  forcedSeqOf,
-  type PairFact,
-  type Stamp,
-} from '../../core/pair/index.ts';
+import { forcedSeqOf, type PairFact, type Stamp } from '../../core/pair/index.ts';
 import {
   withTimeout,
   type Arbiter,
@@ -53,7 +45,6 @@ import { ReplicatedMetadata } from '../metadata/index.ts';
 import { PairDriver, type DriverDeps } from '../pair/index.ts';
 import {
   AUTO_QUEUE_DEFAULTS,
-  DefaultBackoff,
   DelayedPublisher,
   DestinationManager,
   BacklogIndexer,
@@ -65,7 +56,6 @@ import {
   DropTotals,
   queueRefusals,
   createExpirySweep,
-  featureOfQueues,
   SettingsResolver,
   SettingsSweep,
   createNameReview,
@@ -76,12 +66,7 @@ import {
   type DurableSubscriptionOptions,
 } from '../queues/index.ts';
 import { StoreRepair, type CopiesRpc } from '../repair/index.ts';
-import {
-  Replication,
-  type ReplicationDeps,
-  type DiskReserve,
-  type InitialFormats,
-} from '../replication/index.ts';
+import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
 import type { StoreCheckOptions } from '../replication/options.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
@@ -122,11 +107,7 @@ export type ServerSettings = Readonly<{
   autoQueues?: AutoQueueOptions;
   durableSubscriptions?: DurableSubscriptionOptions;
   queueSettings?: QueuePatterns;
-  /** True: `queueSettings` are only defaults. A new pair starts with their format, but an existing one does not raise it for them. */
-  hasImpliedPatterns?: boolean;
   virtualTopicOf?: VirtualTopics | undefined;
-  /** True: a pair that is founded with queues, AMQP or implied patterns has backoff by default, if both servers know it. */
-  foundsWithBackoff?: boolean;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -139,6 +120,7 @@ export type ServerSettings = Readonly<{
     | 'timing'
     | 'program'
     | 'formats'
+    | 'holdsUpgrade'
     | 'answers'
     | 'addresses'
     | 'mayFoundAlone'
@@ -168,28 +150,6 @@ const queuesToDeclare = (queues: readonly DeclaredQueue[], { plugins }: ServerSe
 
 const hasJms = ({ listeners }: ServerPorts): boolean => listeners.some(({ protocol }) => protocol !== 'mqtt');
 
-const foundsWithBackoff = (settings: ServerSettings, ports: ServerPorts): boolean =>
-  settings.foundsWithBackoff === true &&
-  (settings.queues.length > 0 || hasJms(ports) || settings.hasImpliedPatterns === true);
-
-/** Returns the formats that the profile needs, highest first. */
-function initialFormats(settings: ServerSettings, ports: ServerPorts): InitialFormats[] {
-  const { queues, queueSettings = {}, hasImpliedPatterns, plugins, formats } = settings;
-  const ofQueues = featureOfQueues(queues, queueSettings, hasImpliedPatterns);
-  const needed = [
-    ...(foundsWithBackoff(settings, ports) ? [{ ...formatsOf('backoff'), isForFounder: true }] : []),
-    ...(ofQueues === null ? [] : [formatsOf(ofQueues)]),
-    ...plugins.flatMap(({ features = [] }) => features.map(formatsOf)),
-    ...(hasJms(ports) ? [formatsOf('amqp')] : []),
-    ...(queuesToDeclare(queues, settings).length > 0 ? [formatsOf('declaredQueues')] : []),
-  ];
-  // A new pair that can't go back to the release before backoff has no reason to stay below the latest format.
-  const latest = needed.some((one) => hasFeature(one, 'backoff'))
-    ? [{ ...formatsOf(LATEST_FEATURE), isForFounder: true }]
-    : [];
-  return [...latest, ...needed].filter((one) => covers(formats.knows, one)).sort((a, b) => b.store - a.store);
-}
-
 export class ServerCore {
   readonly me: ServerName;
   readonly turns: Turns;
@@ -213,7 +173,6 @@ export class ServerCore {
   readonly settingsSweep: SettingsSweep;
   #queues: readonly DeclaredQueue[];
   #patterns: QueuePatterns;
-  #hasImpliedPatterns: boolean;
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   readonly #autoQueues: AutoQueueOptions;
   readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'refuse' };
@@ -240,7 +199,7 @@ export class ServerCore {
       clock,
       log,
       formats,
-      initialFormats: initialFormats(settings, ports),
+      holdsUpgrade: settings.holdsUpgrade,
       program: settings.program,
       stackOf: ports.stackOf,
       appended: ports.appended,
@@ -250,7 +209,8 @@ export class ServerCore {
         send: (frame) => late.server?.pair.send(frame),
         readShareView: () =>
           late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
-        peer: () => late.server?.pair.peerRelease ?? null,
+        peer: () => late.server?.pair.upgradePeer ?? null,
+        announceFormats: () => late.server?.pair.announceFormats(),
         peerLacks: () => late.server?.pair.peerLacks ?? [],
         peerBadTail: () => late.server?.pair.peerHello?.badTailAfter,
         shrinkOutlook: () => late.server?.pair.shrinkOutlook ?? 'impossible',
@@ -295,36 +255,16 @@ export class ServerCore {
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
     this.#patterns = settings.queueSettings ?? {};
-    this.#hasImpliedPatterns = settings.hasImpliedPatterns ?? false;
-    const backoff = new DefaultBackoff(this.metadata, () => {
-      const { journal, uses } = replication.replica.store;
-      // If the founder has failed at once, the journal has nothing but claims.
-      const isNew = journal.epochs.length === 1 || journal.last.seq <= journal.epochs.length;
-      return isNew && foundsWithBackoff(settings, ports) && hasFeature(uses, 'backoff');
-    });
-    const formatDeps = {
-      formats: replication.formats,
-      neededFeature: () => {
-        const needed =
-          featureOfQueues(this.#queues, this.#patterns, this.#hasImpliedPatterns) ??
-          (backoff.isOn ? 'inheritedSettings' : null);
-        return needed !== null && hasFeature(formats.knows, needed) ? needed : null;
-      },
-    };
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
       mqtt: settings.mqtt,
       durableSubscriptions: Object.assign(this.#durableSubscriptions, settings.durableSubscriptions),
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
-      hasDefaultBackoff: () => backoff.isOn,
       isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
-      isFormatInUse: (feature) => replication.formats.has(feature),
     }));
     const sweep = {
       resolver,
-      ...formatDeps,
-      hasImpliedPatterns: () => this.#hasImpliedPatterns,
       isInProfile: (name: string) => this.#queues.some((queue) => queue.name === name),
       redeclare: () => this.declarations.redeclare(),
     };
@@ -335,20 +275,11 @@ export class ServerCore {
           settings,
         ),
       broker,
-      clock,
-      log,
-      ...formatDeps,
-      onReleased: () => this.connections.checkBackpressure(),
       propose: (op, done) => replication.pipeline.propose(op, done),
       onDeclared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
-    // Publishers must still be refused after an operator has deleted the last queue.
-    const queueRefusal = queueRefusals(
-      broker,
-      () => this.#queues.length > 0 || replication.formats.has('managedQueues'),
-      temporarySizeQuota(autoQueues, broker, clock),
-    );
+    const queueRefusal = queueRefusals(broker, temporarySizeQuota(autoQueues, broker, clock));
     const isDiskFull = (): boolean => replication.pipeline.isDiskFull();
     const admission = new MessageAdmission({
       broker,
@@ -382,7 +313,6 @@ export class ServerCore {
       version: program,
       peerReference: settings.clients.peerReference,
       isEnabled: hasJms(ports),
-      formats: replication.formats,
       forcedSeq: () => forcedSeqOf(replication.replica.view()),
     };
     const attached: AttachedPlugin[] = [];
@@ -409,7 +339,6 @@ export class ServerCore {
     this.connections = new Connections({
       broker,
       proposals: replication.pipeline,
-      mayPropose: (type) => replication.formats.mayPropose(type),
       access: this.access,
       listeners,
       clock,
@@ -428,7 +357,6 @@ export class ServerCore {
             forcedSeq: jms.forcedSeq,
           }),
         () => ({ begin: () => this.repair.cut.onActive() }),
-        () => backoff,
         () => this.declarations,
         (context) => (late.sweep = new SettingsSweep(sweep, context)),
         createExpirySweep,
@@ -482,6 +410,7 @@ export class ServerCore {
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
       site: settings.site,
+      holdsUpgrade: settings.holdsUpgrade,
       capacity: settings.capacity,
       leavesSlowDisk: settings.leavesSlowDisk,
       clients: this.connections,
@@ -503,16 +432,17 @@ export class ServerCore {
     });
   }
 
-  /** Replaces `queues` and `queueSettings` of the settings. Resolves when they apply, or can't apply yet. */
-  async setQueues(
-    queues: readonly DeclaredQueue[],
-    patterns = this.#patterns,
-    areImplied = false,
-  ): Promise<void> {
+  /** Replaces `queues` and `queueSettings` of the settings. Resolves when they apply, or if this server is not active. */
+  async setQueues(queues: readonly DeclaredQueue[], patterns = this.#patterns): Promise<void> {
     this.#queues = queues;
     this.#patterns = patterns;
-    this.#hasImpliedPatterns = areImplied;
     await Promise.all([this.settingsSweep.changed(), this.declarations.redeclare()]);
+  }
+
+  /** Call this when `holdsUpgrade` may return something else. */
+  upgradeHoldChanged(): void {
+    this.pair.announceFormats();
+    this.replication.formats.review();
   }
 
   /** Replaces `autoQueues` of the settings. Existing queues get their new limits within seconds. */

@@ -56,20 +56,14 @@ export const dropAccountsOf = ({ drops }: Pick<ServerContext, 'drops'>): DropAcc
     .filter((account) => account.drops.at !== null);
 
 /** Returns a function that takes the name of a declared queue. */
-export function queueFactsIn({
-  broker,
-  profile,
-  drops,
-  declarations: { whyNot },
-  settingsSweep,
-}: QueueReportDeps) {
+export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueReportDeps) {
   const wanted = whyNot === null ? [] : [...profileQueues(profile), ...forwardQueues(profile.forwards)];
   const byName = new Map(wanted.map((queue) => [queue.name, queue]));
   return (name: string) => {
     const [found, meant] = [broker.queues.get(name), byName.get(name)];
     const isPending = meant !== undefined && (found === null || !isSameQueue(found, meant));
     const isShared = found?.settings.readers === 'clients';
-    const why = (isPending ? whyNot : null) ?? (isShared ? settingsSweep?.whyNot : null) ?? null;
+    const why = isPending ? whyNot : null;
     const burstAt =
       isShared && found.terms?.redelivery === undefined ? broker.queues.bursts.lastAt(found.queue) : null;
     return {

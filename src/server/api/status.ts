@@ -433,7 +433,6 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(xaBranches && { xaBranches }),
     ...(clientMemory === null ? {} : { clientMemory }),
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
-    ...(server.amqp.whyNot === null ? {} : { amqpWaits: server.amqp.whyNot }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
     ...(waitingProducers.length === 0 ? {} : { waitingProducers }),
     ...(unsentAlerts.length === 0 ? {} : { unsentAlerts }),

@@ -26,7 +26,7 @@ export type SettingsDeps = Pick<
 > &
   Readonly<{
     running: RunningProfile;
-    pair: Pick<ServerCore['pair'], 'state' | 'peerHello'>;
+    pair: Pick<ServerCore['pair'], 'state' | 'peerHello' | 'peerRelease'>;
     rpc: PeerRpc;
     historyFile: HistoryFile;
     onPending?: (() => void) | undefined;
@@ -55,7 +55,7 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
   const settings = new AppliedSettings({
     running,
     peerId,
-    hasOlderPeer: () => pair.peerHello?.release?.program === LAST_RELEASE,
+    hasOlderPeer: () => pair.peerRelease?.program === LAST_RELEASE,
     history: new SettingsHistory(deps.historyFile),
     onPending: deps.onPending,
     read: async () => (await file.read(running.current)).snapshot,

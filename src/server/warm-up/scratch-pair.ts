@@ -58,7 +58,7 @@ export async function withScratchPair<T>(
   const failed = (why: string): void => startup.fail?.(new Error(why));
   try {
     for (const me of SERVERS) {
-      const program = { program: PROGRAM, knows: FORMATS.knows };
+      const program = { program: PROGRAM, knows: FORMATS };
       const root = openStoreRoot(join(directory, me), { random, log, journal: JOURNAL, program });
       const listeners = me === 'primary' ? [listener] : [];
       const ports = { ...portsOf(me), root, listeners, clock, random, log };
@@ -88,6 +88,7 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
     program: PROGRAM,
     incarnation: incarnation(random.id()),
     formats: FORMATS,
+    holdsUpgrade: () => false,
     step: stepPair,
     // A machine that is starting is busy.
     timing: {

@@ -11,8 +11,7 @@ import {
   type ApiRoutes,
 } from '../../admin/index.ts';
 import { otherServer } from '../../base/index.ts';
-import { serves, hasFeature } from '../../core/pair/index.ts';
-import { seesPreviews } from '../api/visibility.ts';
+import { serves } from '../../core/pair/index.ts';
 import { permissionsOf } from '../operators/operator-accounts.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { ServerContext } from '../context.ts';
@@ -37,18 +36,6 @@ const BLOCKED_ROUTES = [
   'POST /web-link',
   'POST /web-session',
 ];
-
-/** Their answers depend on the operator. */
-const FILTERED_ROUTES = [
-  'GET /declared-queues',
-  'GET /queue-history',
-  'GET /forwards',
-  'GET /events',
-  'GET /history',
-];
-
-const peerFilters = ({ pair: { peerRelease } }: ServerContext): boolean =>
-  peerRelease !== null && hasFeature(peerRelease.knows, 'queueGrants');
 
 export function proxyRoutes(routes: ApiRoutes, server: ServerContext): ApiRoutes {
   // Open pages ask every few seconds, so their requests share a connection.
@@ -76,9 +63,6 @@ function proxyRoute(name: string, route: ApiRoute, server: ServerContext, reader
   return {
     ...route,
     handle: async (body, context) => {
-      // An earlier release would show too much. This server has the same queues.
-      if (FILTERED_ROUTES.includes(name) && !seesPreviews(server, context.principal) && !peerFilters(server))
-        return route.handle(body, context);
       const found = isForOther(context.query.get('on'), server) ? null : await route.handle(body, context);
       return found === null || isElsewhere(found) ? sendToOther(body, context) : found;
     },

@@ -174,10 +174,7 @@ class Run {
   }
 
   #takeOps(): readonly Op[] {
-    return this.#broker.groupDispatch.takeOps(
-      () => true,
-      () => this.model.now,
-    );
+    return this.#broker.groupDispatch.takeOps(() => this.model.now);
   }
 
   /** Opens a browser, or closes the open one. */
@@ -242,7 +239,7 @@ class Run {
     messages.push(message);
     this.story.push(JSON.stringify(message));
     const { groupDispatch } = this.#broker;
-    if (groupDispatch.storeDirect('$queue/q')) this.#commit(...groupDispatch.takeOps(() => true));
+    if (groupDispatch.storeDirect('$queue/q')) this.#commit(...groupDispatch.takeOps());
     this.#commit({ type: 'send', name: 'q', ...contentOf(message, now) });
   }
 

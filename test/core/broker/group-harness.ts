@@ -8,7 +8,6 @@ import {
   UnackedDelivery,
   plainSubscription,
   type Delivery,
-  type MayPropose,
   type Op,
   type OpOutcome,
   type Qos,
@@ -16,7 +15,6 @@ import {
   type Subscription,
 } from '../../../src/core/broker/index.ts';
 import { InflightWindow, type WindowSettings } from '../../../src/core/mqtt/index.ts';
-import { FORMATS } from '../../../src/core/pair/index.ts';
 import {
   bodyOf,
   MemoryStore,
@@ -80,9 +78,6 @@ export class GroupHarness {
   #pending: { op: Op; done: (outcome: OpOutcome) => void }[] = [];
   #seq = 0;
   now = 1000;
-  /** The journal format that the pair uses. */
-  format = FORMATS.knows.journal;
-  readonly #mayPropose: MayPropose = (type) => (FORMATS.operations[type] ?? 1) <= this.format;
   #asked = 0;
   /** Its committed messages, in order. */
   readonly published: Readonly<{ text: string; qos: Qos }>[] = [];
@@ -341,7 +336,7 @@ export class GroupHarness {
   deliver(): void {
     for (;;) {
       this.#asked += this.broker.groupDispatch.dispatch(this.now);
-      for (const op of this.broker.groupDispatch.takeOps(this.#mayPropose)) this.propose(op);
+      for (const op of this.broker.groupDispatch.takeOps()) this.propose(op);
       const ready = this.broker.takeReady();
       if (ready.length === 0) return;
       for (const session of ready) {

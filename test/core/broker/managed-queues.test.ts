@@ -283,31 +283,20 @@ describe('requeue', () => {
     ]);
   });
 
-  test.each([
-    [3, 'fail', []],
-    [4, 'requeue', ['new']],
-  ])(
-    'with format %i, a refusal is proposed as %s; a new queue of that name keeps %j',
-    (format, type, kept) => {
-      const harness = withReader(['old']);
-      harness.format = format;
-      for (const op of [{ type: 'endQueue', name: 'q' } as const, declare(), publish('t', 'new')])
-        harness.propose(op);
-      harness.refuse('a', harness.taken('a')[0]?.packetId ?? 0);
-      expect(harness.proposed.at(-1)?.type).toBe(type);
-      harness.commit();
-      expect(textsIn(harness.broker)).toEqual(kept);
-    },
-  );
+  test('a refusal does not touch a new queue of the same name', () => {
+    const harness = withReader(['old']);
+    for (const op of [{ type: 'endQueue', name: 'q' } as const, declare(), publish('t', 'new')])
+      harness.propose(op);
+    harness.refuse('a', harness.taken('a')[0]?.packetId ?? 0);
+    expect(harness.proposed.at(-1)?.type).toBe('requeue');
+    harness.commit();
+    expect(textsIn(harness.broker)).toEqual(['new']);
+  });
 
-  test.each([
-    [3, []],
-    [4, ['requeue']],
-  ])('with format %i and no limit, a lost reader causes %j', (format, types) => {
+  test('a lost reader counts even without a limit', () => {
     const harness = withReader(['1'], { failuresMax: 0 });
-    harness.format = format;
     harness.lose('a', true);
-    expect(harness.proposed.map(({ type }) => type)).toEqual(types);
+    expect(harness.proposed.map(({ type }) => type)).toEqual(['requeue']);
   });
 
   test('a message that a reader gives back keeps its position, and is held back after its last failure', () => {

@@ -400,7 +400,7 @@ test('what a group had for its last durable member stays stored, and is read pag
     if (lent === undefined || lent === null) return expect.unreachable(`${taken} were given`);
     expect(textOf(lent.delivery)).toBe(`m${taken}`);
     broker.groupDispatch.settle(lent);
-    committer.commit(...broker.groupDispatch.takeOps(() => true));
+    committer.commit(...broker.groupDispatch.takeOps());
   }
   // A page has three messages, and three are given out at a time.
   expect(store.takeReads(PAGE)).toBeLessThanOrEqual(30 / 3 + 1);

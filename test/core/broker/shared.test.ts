@@ -592,7 +592,7 @@ test('what a group gives is proposed, also where its operations were asked for s
   const { groupDispatch } = sharing.broker;
   sharing.propose(publish('t', '1', { qos: 2 }));
   sharing.commitSilently();
-  expect(groupDispatch.takeOps(() => true)).toEqual([]);
+  expect(groupDispatch.takeOps()).toEqual([]);
   groupDispatch.dispatch(sharing.now);
-  expect(typesOf(groupDispatch.takeOps(() => true))).toEqual(['hand']);
+  expect(typesOf(groupDispatch.takeOps())).toEqual(['hand']);
 });

@@ -57,7 +57,7 @@ test('two servers that apply the same entries have the same state and report the
         // proposed are in the list.
         if (moments[n] === 3) {
           active.broker.groupDispatch.dispatch(1);
-          active.broker.groupDispatch.takeOps(() => true);
+          active.broker.groupDispatch.takeOps();
         }
       });
       expect(active.broker.digest()).toBe(passive.broker.digest());

@@ -4,6 +4,7 @@ import {
   claimId,
   epoch,
   firstStep,
+  FORMATS,
   incarnation,
   lockId,
   noStamp,
@@ -80,6 +81,7 @@ export const hello = (name: ServerName, change: Partial<Hello> = {}): Hello => (
     lockHeld: false,
     why: '',
   },
+  release: { program: '0.9.0', knows: FORMATS, uses: FORMATS },
   ...change,
 });
 

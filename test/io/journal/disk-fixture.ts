@@ -12,7 +12,7 @@ export async function freshDirectory(): Promise<string> {
 }
 
 /** Opens stores as a program does. */
-export const program = { program: 'tested', knows: FORMATS.knows };
+export const program = { program: 'tested', knows: FORMATS };
 
 export const smallJournal: JournalSizes = { segmentSize: 64 * 1024, retain: 0 };
 

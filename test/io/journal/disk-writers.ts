@@ -136,7 +136,7 @@ async function claimOnFullDisk(): Promise<void> {
     random: new SystemRandom(),
     log: { write: () => undefined },
     journal: { segmentSize: 1 << 20, retain: 0 },
-    program: { program: 'tested', knows: FORMATS.knows },
+    program: { program: 'tested', knows: FORMATS },
   });
   const store = await root.open();
   const sample = new SampleEntries();

@@ -34,7 +34,7 @@ journalContract('simulated disk', async (options, start = journalStart) => {
   const content = new JournalContent(start);
   const id = storeId('store');
   const identity = { storeId: id, pairId: pairId('pair'), isComplete: true, recordSeen: null };
-  disk.stores.set(id, { identity, uses: FORMATS.knows, journal: content, state: new StateContent() });
+  disk.stores.set(id, { identity, uses: FORMATS, journal: content, state: new StateContent() });
   return {
     journal: new SimJournal(disk, content),
     restart: () => {

@@ -29,7 +29,6 @@ export async function serve(
   const { listener } = await portOf({ name: 'mqtt', transport: 'tcp', isProxied: false });
   const chosen = { ...defaultOptions, ...options };
   const connections = new Connections({
-    mayPropose: () => true,
     broker,
     proposals,
     access: accessTo(broker),

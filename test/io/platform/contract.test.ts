@@ -68,7 +68,7 @@ async function openStore() {
     random: new SystemRandom(),
     log: { write: () => undefined },
     journal: { segmentSize: 8192, retain: 0 },
-    program: { program: 'tested', knows: FORMATS.knows },
+    program: { program: 'tested', knows: FORMATS },
   }).open();
   onTestFinished(() => store.close());
   return store;

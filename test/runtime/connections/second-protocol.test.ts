@@ -76,7 +76,6 @@ class EchoServer {
     const open = async (events: ListenerEvents): Promise<void> => void (this.#events = events);
     const none = async (): Promise<void> => undefined;
     this.connections = new Connections({
-      mayPropose: () => true,
       broker,
       proposals: this.proposals,
       access: accessTo(broker, { anonymous }),

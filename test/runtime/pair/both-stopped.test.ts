@@ -8,11 +8,7 @@ import { expect, test } from 'vitest';
 import { otherServer, required, type ServerName } from '../../../src/base/index.ts';
 import { storeId } from '../../../src/core/pair/index.ts';
 import { LOCK_KINDS, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
-import {
-  firstRelease,
-  CURRENT_RELEASE,
-  type SimRelease,
-} from '../../../src/verify/simulator/pair/sim-release.ts';
+import { CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = {
@@ -173,23 +169,6 @@ test('restarts without a message in between: either server may still come back a
 
   await servesWhole(pair, 'primary');
 });
-
-test.each(SERVERS)(
-  'in a pair with an older release, which knows no such note, the %s stays down alone, and nothing is lost (Stop, Formats)',
-  async (first) => {
-    for (const older of SERVERS) {
-      const pair = await withMessage({ ...BOTH_TODAY, [older]: firstRelease() });
-      await stopBoth(pair, first, 1_000);
-      pair.machines[first].start();
-      await pair.run(LONG_MS);
-      expect(pair.states).toBe(waits(first));
-      pair.machines[otherServer(first)].start();
-      await pair.until(() => /ACTIVE.*PASSIVE|PASSIVE.*ACTIVE/.test(pair.states), LONG_MS);
-      const reader = await pair.client('reader', false).connect();
-      expect(await reader.receivesAll(['kept'])).toBe(true);
-    }
-  },
-);
 
 test('a share that hangs neither takes the note nor holds up the stop (Stop; REASONS.md J4)', async () => {
   const pair = await withMessage();

@@ -6,7 +6,6 @@
 import { expect, test } from 'vitest';
 import { YIELD_PAUSE_MS } from '../../../src/core/pair/index.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
-import { firstRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { TestPair } from '../../support/memory/test-pair.ts';
 
 const MINUTE_MS = 60_000;
@@ -45,15 +44,6 @@ test.each([
   const pair = await TestPair.startProtected();
   fillDisk(pair.primary);
   befalls(pair);
-  await pair.run(5 * MINUTE_MS);
-  expect(pair.states).toBe('ACTIVE/PASSIVE');
-});
-
-test('to a passive of the first release, which does not tell what it has, nobody yields (Yield, Formats)', async () => {
-  const pair = await TestPair.startProtected({
-    releases: { primary: CURRENT_RELEASE, secondary: firstRelease() },
-  });
-  fillDisk(pair.primary);
   await pair.run(5 * MINUTE_MS);
   expect(pair.states).toBe('ACTIVE/PASSIVE');
 });

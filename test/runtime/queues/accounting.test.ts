@@ -91,15 +91,21 @@ test.each([
   },
 );
 
-test('`$queue/…` is an ordinary topic if somebody has subscribed to it, or if the pair has no queues', async () => {
-  for (const options of [{}, null]) {
-    const harness = await server(options);
-    if (options !== null) harness.serving.connected('reader').send(subscribePacket(1, '$queue/order'));
-    const client = harness.serving.connected('shop');
-    client.send(publishPacket('$queue/order', 'x', 1));
-    harness.commit();
-    expect(client.received()).toBe('40020001');
-  }
+test('`$queue/…` is an ordinary topic if somebody has subscribed to it', async () => {
+  const harness = await server();
+  harness.serving.connected('reader').send(subscribePacket(1, '$queue/order'));
+  const client = harness.serving.connected('shop');
+  client.send(publishPacket('$queue/order', 'x', 1));
+  harness.commit();
+  expect(client.received()).toBe('40020001');
+});
+
+test('a pair without queues does not acknowledge a message to a queue', async () => {
+  const harness = await server(null);
+  const client = harness.serving.connected('shop');
+  client.send(publishPacket('$queue/order', 'x', 1));
+  harness.commit();
+  expect([client.received(), client.isOpen]).toEqual(['', false]);
 });
 
 test('expired messages leave a queue without readers, wherever they are, and are counted once', async () => {

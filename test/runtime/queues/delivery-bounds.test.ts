@@ -5,11 +5,6 @@ import { AmqpPair, textMessage, type FrameClient } from '../../support/memory/am
 const numbered = (count: number, from = 0): string[] =>
   Array.from({ length: count }, (_, n) => String(from + n));
 
-async function upgrade(pair: AmqpPair): Promise<AmqpPair> {
-  await Promise.all([pair.server.replication.formats.raise('deliveryBounds'), pair.run(3_000)]);
-  return pair;
-}
-
 async function fill(pair: AmqpPair, count: number, from = 0): Promise<void> {
   for (let n = 0; n < count; n += 100) await pair.fill('q', ...numbered(Math.min(100, count - n), from + n));
 }
@@ -31,7 +26,7 @@ async function marked(pair: AmqpPair): Promise<unknown[]> {
 }
 
 test('of a backlog, only the start and an urgent message at its end are marked', async () => {
-  const pair = await upgrade(await AmqpPair.start());
+  const pair = await AmqpPair.start();
   await fill(pair, 600);
   await pair.fill('q', textMessage('urgent', { priority: 9 }));
   expect((await prefetch(pair, 10)).bodies).toEqual(['urgent', ...numbered(9)]);
@@ -42,7 +37,7 @@ test('of a backlog, only the start and an urgent message at its end are marked',
 test.each([0, 2])(
   'without a consumer, only the %i messages that an earlier one has had are marked',
   async (seen) => {
-    const pair = await upgrade(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     await fill(pair, 5);
     if (seen > 0) (await prefetch(pair, seen)).close();
     await fill(pair, 5, 5);
@@ -52,7 +47,7 @@ test.each([0, 2])(
 );
 
 test('marks survive a second takeover, and do not spread to later messages', async () => {
-  const pair = await upgrade(await AmqpPair.start());
+  const pair = await AmqpPair.start();
   await fill(pair, 3);
   await prefetch(pair, 3);
   await pair.takeOver('switchover');
@@ -61,16 +56,19 @@ test('marks survive a second takeover, and do not spread to later messages', asy
   expect(await marked(pair)).toEqual(numbered(3));
 });
 
-test('messages from before the format are all marked', async () => {
+test('messages from before the pair had bounds are all marked', async () => {
   const pair = await AmqpPair.start();
+  pair.server.broker.groupDispatch.tracking.fromSeq = null;
+  pair.server.metadata.write('delivery bounds', '', null, () => undefined);
   await fill(pair, 3);
-  await fill(await upgrade(pair), 3, 3);
+  await pair.takeOver('switchover');
+  await fill(pair, 3, 3);
   await pair.takeOver('crash');
   expect(await marked(pair)).toEqual(numbered(3));
 });
 
 test('after a forced claim, everything is marked', async () => {
-  const pair = await upgrade(await AmqpPair.start());
+  const pair = await AmqpPair.start();
   await fill(pair, 3);
   pair.secondary.crash();
   await pair.waitForStates('STANDALONE/-');
@@ -87,7 +85,7 @@ test('after a forced claim, everything is marked', async () => {
 });
 
 test('nothing is delivered beyond the committed bound, and nothing within it waits for a commit', async () => {
-  const pair = await upgrade(await AmqpPair.start());
+  const pair = await AmqpPair.start();
   await fill(pair, 500);
   const client = await pair.connect();
   const link = await client.receiver('q');

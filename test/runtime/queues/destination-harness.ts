@@ -284,7 +284,6 @@ export class DestinationServer {
       mqtt,
       patterns: () => this.#settings.queueSettings ?? {},
       isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
-      isFormatInUse: () => true,
     });
     const metadataOf = (context: ConnectionContext): ReplicatedMetadata =>
       new ReplicatedMetadata({ broker, clock, proposals: context, now: () => context.pairClock.now() });

@@ -50,7 +50,7 @@ test('a transaction above the work of its selectors is refused before any is eva
   expect([commit(2), server.textsIn(name)]).toEqual(['accepted', ['long', 'long']]);
   // It gets an entry of its own.
   expect(server.broker.costOf({ type: 'submit', sender: SENDER, at: 0, ...long })).toBeGreaterThan(1_000);
-  const refusal = queueRefusals(server.broker, () => false);
+  const refusal = queueRefusals(server.broker);
   expect(refusal(long.content)).toBeNull();
   for (let n = 0; n < 8; n += 1) topicReceiver(server, COSTLY);
   expect(refusal(long.content)).toBe('selectors');

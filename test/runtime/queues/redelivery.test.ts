@@ -215,7 +215,7 @@ test('messages that consumers fail until they are dead letters are a burst', asy
 });
 
 test("a message that kills an MQTT client makes no dead letter in the client's other queue", async () => {
-  const server = await DestinationServer.start();
+  const server = await DestinationServer.start({ queueSettings: { '*': { redeliveryDelay: 0 } } });
   server.send('a', ['bad']);
   server.send('b', ['good']);
   for (let n = 0; n < 21; n += 1) {

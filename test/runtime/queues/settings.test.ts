@@ -17,7 +17,6 @@ import {
 import { queuesFrom, SettingsResolver, type QueuePatterns } from '../../../src/runtime/queues/index.ts';
 import { settingsOf, withSettings } from '../../../src/core/broker/queues/queue-policy.ts';
 import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
-import { CURRENT_RELEASE, seventhRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { LONG_MS } from '../../support/memory/test-pair.ts';
 
@@ -65,7 +64,7 @@ test('every setting comes back as it was stored', () => {
   }
 });
 
-const resolverWith = (patterns: QueuePatterns, isFormatInUse = true) =>
+const resolverWith = (patterns: QueuePatterns) =>
   new SettingsResolver({
     autoQueues: {
       limits: {
@@ -80,8 +79,6 @@ const resolverWith = (patterns: QueuePatterns, isFormatInUse = true) =>
     },
     mqtt: { queueMessagesMax: 5, queueSizeMax: 8192, queueWhenFull: 'dropOldest' },
     patterns: () => patterns,
-    hasDefaultBackoff: () => true,
-    isFormatInUse: () => isFormatInUse,
   });
 
 test.each([
@@ -89,7 +86,10 @@ test.each([
   [automaticQueue('a.b'), 'messagesMax', 7, 'queueSettings."*"'],
   [automaticQueue('a.b'), 'redeliveryDelayMax', 300_000, 'redeliveryDelay, which is longer'],
   [automaticQueue('auto.b'), 'messagesMax', 1e6, 'autoQueues.limits."auto.*"'],
-  [automaticQueue('auto.b'), 'redeliveryDelay', 1_000, 'the default of new pairs'],
+  [automaticQueue('auto.b'), 'redeliveryDelay', 1_000, 'default'],
+  [automaticQueue('q'), 'directDelivery', true, 'default'],
+  [automaticQueue('DLQ.a'), 'redeliveryDelay', 0, 'default'],
+  [automaticQueue('DLQ.a'), 'directDelivery', false, 'default'],
   [automaticQueue('DLQ.a'), 'messagesMax', 1e6, 'default'],
   [automaticQueue('DLQ.a'), 'sizeMax', 1024, 'queueSettings."DLQ.*"'],
   [automaticQueue('DLQ.a'), 'whenFull', 'dropOldest', 'default'],
@@ -107,13 +107,7 @@ test.each([
   expect([values[key], sources[key]]).toEqual([value, source]);
 });
 
-test('nothing of format 5 is given to a queue before the pair uses it', () => {
-  expect(settingsOf(resolverWith({ '*': UNUSUAL }, false).resolve(automaticQueue('q')))).toEqual(
-    QUEUE_DEFAULTS,
-  );
-});
-
-test('the backoff of a new pair retries three times at once, and then for more than ten minutes', () => {
+test('the default backoff retries three times at once, and then for more than ten minutes', () => {
   const { settings, terms } = resolverWith({}).resolve(automaticQueue('q'));
   const { immediate, delayMs, multiplier, delayMaxMs } = required(terms?.redelivery, 'backoff');
   const waits = Array.from({ length: settings.failuresMax - 1 - immediate }, (_, n) =>
@@ -136,7 +130,7 @@ test('existing queues of every kind follow the patterns, and keep their own sett
   const all = () => names.map((name) => required(pair.server.broker.queues.get(name), name));
   const each = (key: keyof QueueSettingValues) => all().map((queue) => settingsOf(queue)[key]);
   const made = {
-    ...withSettings(plainQueue('made'), { ...QUEUE_DEFAULTS, failuresMax: 5 }),
+    ...withSettings(plainQueue('made'), { ...QUEUE_DEFAULTS, failuresMax: 5, redeliveryDelay: 0 }),
     origin: 'operator',
   } as const;
   await pair.commit(
@@ -144,7 +138,6 @@ test('existing queues of every kind follow the patterns, and keep their own sett
       (queue) => ({ type: 'defineQueue', ...queue }) as const,
     ),
   );
-  expect(pair.server.replication.formats.current.store).toBe(4);
 
   await apply({ listed }, { '*': UNUSUAL });
   expect(all().map((queue) => settingsOf(queue))).toEqual(
@@ -158,7 +151,7 @@ test('existing queues of every kind follow the patterns, and keep their own sett
   await apply({ listed }, {});
   expect([each('failuresMax'), each('redeliveryDelay')]).toEqual([
     [20, 4, 5, 20, 20],
-    [0, 0, 0, 0, 0],
+    names.map(() => 1_000),
   ]);
   await pair.commit(
     { type: 'defineQueue', ...subscription('other') },
@@ -171,24 +164,28 @@ test('existing queues of every kind follow the patterns, and keep their own sett
   expect(each('whenExpired')).toEqual(['drop', 'drop', 'drop', 'deadLetter', 'drop']);
 });
 
-test.each([
-  ['this release', CURRENT_RELEASE, 7, 'dead'],
-  ['0.7.0', seventhRelease(), 5, undefined],
-])(
-  'beside %s, a named dead-letter queue gives the pair its format, or waits',
-  async (_, release, format, named) => {
-    const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: release } });
-    await pair.fill('q', 'a');
-    for (const more of [{ failuresMax: 3 }, { failuresMax: 4, deadLetterQueue: 'dead' }]) {
-      void pair.server.setQueues([], { '*': more });
-      await pair.run(10_000);
-    }
-    const { broker, replication } = pair.server;
-    const { terms, settings } = required(broker.queues.get('q'), 'the queue');
-    expect([replication.formats.current.store, terms?.deadLetterQueue, settings.failuresMax]).toEqual([
-      format,
-      named,
-      4,
+test('queues from before format 5 get the new defaults on both servers, and keep what an operator has set', async () => {
+  const pair = await AmqpPair.start();
+  const { settings } = plainQueue('made');
+  const old = subscription('t');
+  await pair.commit(
+    { type: 'defineQueue', origin: 'operator', name: 'made', settings: { ...settings, failuresMax: 5 } },
+    {
+      type: 'defineQueue',
+      ...old,
+      settings: { ...old.settings, bounds: { ...settings.bounds, whenFull: 'dropOldest' } },
+    },
+  );
+  await pair.takeOver('switchover');
+  await pair.run(1_000);
+  for (const { server } of [pair.primary, pair.secondary]) {
+    const [made, durable] = ['made', SUBSCRIPTION].map((name) =>
+      required(server?.broker.queues.get(name), name),
+    );
+    expect([settingsOf(made), made.terms?.ownSettings]).toMatchObject([
+      { failuresMax: 5, redeliveryDelay: 1_000 },
+      '{"failuresMax":5}',
     ]);
-  },
-);
+    expect(settingsOf(durable)).toMatchObject({ whenFull: 'refuse', redeliveryDelay: 1_000 });
+  }
+});

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { required, type Clock } from '../../../src/base/index.ts';
 import { Broker, decodeOps, type Op } from '../../../src/core/broker/index.ts';
-import { claimId, epoch, FORMATS } from '../../../src/core/pair/index.ts';
+import { claimId, epoch } from '../../../src/core/pair/index.ts';
 import { ClaimWriter } from '../../../src/runtime/replication/claim-writer.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
@@ -54,7 +54,6 @@ class CommitFixture {
   /** The number of operations in each entry that was written. */
   readonly written: number[] = [];
   acknowledged = 0;
-  format = FORMATS.knows.journal;
   #replica: Replica | null = null;
   #claim: ClaimWriter | null = null;
 
@@ -82,7 +81,6 @@ class CommitFixture {
       clock: this.turns,
       times: { ackTimeout: 1e6, ackDelayMax: 1e6 },
       waitForCapacity: () => Promise.resolve(),
-      mayPropose: (operation: string) => (FORMATS.operations[operation] ?? 1) <= this.format,
       written: (entries: readonly Entry[]) =>
         void this.written.push(...entries.map(({ body }) => [...decodeOps(body)].length)),
       committed: () => undefined,
@@ -327,16 +325,4 @@ test('a crowd waits no longer once it has sixteen clients, or another client nee
   expect(await connecting(fixture, together)).toEqual([16]);
   fixture.propose(1);
   expect(await passed(fixture, 0)).toEqual([16, 3]);
-});
-
-test('a message with a header is not written before format 4, even in an operation of format 1', async () => {
-  const fixture = await CommitFixture.begin();
-  const header = { format: 'amqp', isDurable: true, priority: 4, deliverAt: null, groupId: null } as const;
-  fixture.format = 3;
-  fixture.propose(1);
-  expect(() => fixture.propose(1, publish('x', '', { header }))).toThrow('the other server may not know');
-  fixture.format = 4;
-  fixture.propose(1, publish('x', '', { header }));
-  await settled();
-  expect(fixture.written).toEqual([2]);
 });

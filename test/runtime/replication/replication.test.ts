@@ -52,6 +52,7 @@ async function joining(disk: SimDisk): Promise<{ replication: Replication; heard
     clock: realClock,
     log: new LogList(),
     formats: FORMATS,
+    holdsUpgrade: () => false,
     times: {
       ackTimeout: 60_000,
       ackDelayMax: 60_000,
@@ -67,6 +68,7 @@ async function joining(disk: SimDisk): Promise<{ replication: Replication; heard
       },
       readShareView: () => Promise.resolve({ kind: 'unreachable' }),
       peer: () => null,
+      announceFormats: () => undefined,
       committed: () => undefined,
       applied: () => undefined,
     },

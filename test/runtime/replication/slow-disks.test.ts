@@ -35,7 +35,6 @@ function slowPair(ownMs: number, standbyMs: number, lineMs: number) {
   const batches = new GroupCommit({
     broker: new Broker(),
     clock,
-    mayPropose: () => true,
     isCommitted: () => through.committed === written.length,
     nextSeq: () => through.sealed + 1,
     seal: (writer) =>

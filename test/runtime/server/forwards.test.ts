@@ -7,7 +7,6 @@ import type { Forwarding, OutboundMessage } from '../../../src/features/forwards
 import type { StreamEvents } from '../../../src/ports/index.ts';
 import { NO_FORWARDING } from '../../../src/verify/simulator/pair/no-forwarding.ts';
 import type { SimPairOptions } from '../../../src/verify/simulator/pair/sim-pair.ts';
-import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { forwardWith } from '../../support/samples/forward-options.ts';
 import { SimRemoteBroker } from '../../../src/verify/simulator/forwards/sim-remote-broker.ts';
 import { MemoryStream } from '../../../src/verify/simulator/forwards/memory-stream.ts';
@@ -107,15 +106,6 @@ test('the standby reports the free space of its disk', async () => {
   pair.secondary.disk.limitSpace(5_000_000);
   await pair.run(5_000);
   expect(pair.secondary.forwards?.admin.standbyReport({}).disk?.total).toBe(pair.secondary.disk.space.total);
-});
-
-test('beside an earlier release a forward waits, and says why', async () => {
-  const { pair } = await withService({ releases: { primary: CURRENT_RELEASE, secondary: secondRelease() } });
-  await pair.run(2_000);
-  const why = pair.primary.server?.declarations.whyNot;
-  expect(why).toEqual(expect.any(String));
-  expect(forwardOf(pair.primary)).toMatchObject({ state: 'waits', why });
-  expect(pair.codes).toContain('primary: LS_QUEUES_WAIT');
 });
 
 test('a forward keeps its MQTT session through a restart, and drops it once after force-active', async () => {

@@ -64,8 +64,6 @@ const rule = (who: string, filter: string): AccessOp => ({
 });
 
 async function preparing({ pair }: Rig): Promise<void> {
-  void pair.server.replication.formats.raise('xa');
-  await pair.run(1_000);
   const client = await XaClient.simulated(pair, { clientId: 'shop' });
   await client.prepare(xidOf('first'), { sends: [['orders.1', 'a']] });
 }

@@ -58,8 +58,7 @@ async function start() {
   };
   const receive = (options: ReceiverOptions = {}, id = 'billing') =>
     connectRhea(pair, id).open_receiver({ source: 'q', ...options });
-  const raiseFormat = () => Promise.all([pair.server.replication.formats.raise('inheritedSettings'), run()]);
-  return { pair, run, send, receive, raiseFormat, ...operator };
+  return { pair, run, send, receive, ...operator };
 }
 
 test('no consumer: a browser is none, and a consumer without credit is told apart', async () => {
@@ -176,8 +175,7 @@ test.each([0, 300])(
 );
 
 test('failing, and with backoff waiting for redelivery', async () => {
-  const { pair, run, send, receive, show, raiseFormat } = await start();
-  await raiseFormat();
+  const { pair, run, send, receive, show } = await start();
   await send(2);
   const { settings } = required(pair.server.broker.queues.get('q'), 'the queue');
   const redelivery = { immediate: 1, delayMs: 60_000, multiplier: 2, delayMaxMs: 60_000 };
@@ -209,8 +207,7 @@ test('failing, and with backoff waiting for redelivery', async () => {
 });
 
 test('a queue that keeps its order is failing while its first message waits', async () => {
-  const { pair, run, send, receive, show, raiseFormat } = await start();
-  await raiseFormat();
+  const { pair, run, send, receive, show } = await start();
   const redelivery = { immediate: 0, delayMs: 60_000, multiplier: 1, delayMaxMs: 60_000 };
   const settings = { ...DEAD_LETTER_SETTINGS, failuresMax: 9 };
   await pair.commit({
@@ -265,9 +262,8 @@ test('too large for an AMQP and an MQTT consumer', async () => {
 });
 
 test('paused', async () => {
-  const { pair, send, receive, show, raiseFormat } = await start();
+  const { pair, send, receive, show } = await start();
   receive();
-  await raiseFormat();
   await pair.commit({ type: 'pauseQueue', name: 'q', isPaused: true });
   await send(2);
   expect(await show()).toMatchObject({

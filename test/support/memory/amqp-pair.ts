@@ -85,10 +85,15 @@ export class AmqpPair extends TestPair {
     pair.primary.start();
     pair.secondary.start();
     await pair.waitForStates('ACTIVE/PASSIVE');
-    // A new pair agrees on its format with the next heartbeats.
-    const isReady = (): boolean =>
-      pair.server.replication.formats.mayPropose('submit') || pair.server.amqp.whyNot !== null;
-    await pair.until(() => pair.primary.port.isOpen && isReady(), LONG_MS);
+    await pair.until(() => pair.primary.port.isOpen, LONG_MS);
+    return pair;
+  }
+
+  /** For tests that let a message fail many times in a row. */
+  static async startWithoutBackoff(): Promise<AmqpPair> {
+    const pair = await AmqpPair.start();
+    for (const { server } of [pair.primary, pair.secondary])
+      void server?.setQueues([], { '*': { redeliveryDelay: 0 } });
     return pair;
   }
 

@@ -384,7 +384,6 @@ export class ConnectionHarness {
     // A test does the work of many turns without running the clock.
     turns.read.stepsMax = turns.deliver.stepsMax = Infinity;
     this.connections = new Connections({
-      mayPropose: () => true,
       broker,
       proposals: this.proposals,
       access: accessTo(broker, access, hashing),
@@ -400,7 +399,7 @@ export class ConnectionHarness {
           memory: this.memory,
           options: chosen,
           pair: () => label,
-          queueRefusal: queueRefusals(broker, () => false),
+          queueRefusal: queueRefusals(broker),
           peerReference: ({ transport }) => `peer.example:${transport}`,
           replayBatch,
           self: { version: '1.2.3', heapBytes: () => this.heapBytes, pair: () => this.pair },
@@ -503,7 +502,7 @@ export const admissionFor = (context: ConnectionContext): MessageAdmission =>
   new MessageAdmission({
     broker: context.broker,
     options: context.options as MqttOptions,
-    queueRefusal: queueRefusals(context.broker, () => false),
+    queueRefusal: queueRefusals(context.broker),
     isDiskFull: () => context.isDiskFull(),
     whyNoMemory: context.whyNoMemory,
   });

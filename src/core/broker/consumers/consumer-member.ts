@@ -4,7 +4,7 @@ import type { Group } from '../groups/group.ts';
 import type { Groups } from '../groups/groups.ts';
 import type { TransientDelivery } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import { plainSubscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import {
@@ -100,8 +100,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       : null;
   }
 
-  takeOps(mayPropose: MayPropose, now: number): readonly Op[] {
-    return this.#membership.group.dispatcher.takeOps(mayPropose, now);
+  takeOps(now: number): readonly Op[] {
+    return this.#membership.group.dispatcher.takeOps(now);
   }
 
   #consume(unacked: UnackedDelivery | null): ConsumedMessage | null {

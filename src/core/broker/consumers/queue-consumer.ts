@@ -7,7 +7,7 @@
  * after that is committed after them.
  */
 import type { Message } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import type { ConsumerClient } from '../queues/consumer-capacity.ts';
 import type { Fault, LostConsumer, RejectionKind, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
@@ -72,7 +72,7 @@ export interface QueueConsumer {
   /** Takes a message that it had earlier, whatever its credit; null if it is gone, or another consumer has it. */
   reclaim(number: number, now: number): ConsumedMessage | null;
   /** Returns the operations for the queue's outcomes so far, for a caller that must propose them before its own. */
-  takeOps(mayPropose: MayPropose, now: number): readonly Op[];
+  takeOps(now: number): readonly Op[];
   /**
    * Call this whenever `credit` or the wish to drain may have changed, and at the end of each `onReady`. Messages that
    * were not taken and exceed the credit go back to the queue.

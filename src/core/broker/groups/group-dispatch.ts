@@ -3,7 +3,7 @@
  * and which one gets the next available message. None of this is replicated. Changes that must be replicated are
  * returned as operations to propose. Source: MQTT 5.0 §4.8.2.
  */
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
 import type { IdIndexes } from '../queues/id-index.ts';
@@ -65,7 +65,7 @@ export interface GroupDispatch {
   /** Becomes true when a client waits for the commit of an acknowledgement or of delivery bounds. The caller resets it. */
   isCommitAwaited: boolean;
   /** Returns the operations to propose after messages were dispatched or couldn't be. `now`: returns the pair time. */
-  takeOps(mayPropose: MayPropose, now?: () => number): readonly Op[];
+  takeOps(now?: () => number): readonly Op[];
   /**
    * Forgets which member has which message. Called when this server stops being active and all sessions are
    * detached.

@@ -8,7 +8,7 @@ import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { queueAddress, type DeclaredQueue, QUEUE_PREFIX } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
@@ -410,10 +410,10 @@ export class Groups implements GroupDispatch {
     return [...this.#durable.values()].filter(({ dispatcher }) => dispatcher.storeDirect()).length > 0;
   }
 
-  takeOps(mayPropose: MayPropose, now?: () => number): readonly Op[] {
+  takeOps(now?: () => number): readonly Op[] {
     if (this.#withOps.size === 0) return NO_OPS;
     const at = now?.() ?? 0;
-    const ops = [...this.#withOps].flatMap((dispatcher) => dispatcher.takeOps(mayPropose, at));
+    const ops = [...this.#withOps].flatMap((dispatcher) => dispatcher.takeOps(at));
     this.#withOps.clear();
     return ops;
   }

@@ -210,8 +210,8 @@ export type Op = Readonly<
   | { type: 'barrier' }
 >;
 
-/** Returns false if the formats that the pair uses don't have this operation. Source: PROTOCOL.md §2 Formats. */
-export type MayPropose = (type: Op['type']) => boolean;
+/** The operations that the last release does not know. Only a current pair proposes them. Source: PROTOCOL.md §2 Formats. */
+export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([]);
 
 /** The result of applying an operation, returned to its proposer. */
 export type OpOutcome = Readonly<

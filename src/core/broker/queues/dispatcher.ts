@@ -13,7 +13,7 @@
 import { assert, required } from '../../../base/index.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
@@ -386,7 +386,7 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   /** Returns the operations to propose. */
-  takeOps(mayPropose: MayPropose, now: number): readonly Op[] {
+  takeOps(now: number): readonly Op[] {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
     const { bounds } = this.#source();
@@ -395,7 +395,7 @@ export class Dispatcher implements DeliveryOwner {
     for (const [{ clientId }, numbers] of this.#transfers)
       ops.push({ type: 'hand', group, clientId, numbers });
     if (this.#transfers.size > 0) this.#transfers = new Map();
-    this.#settlements.takeOps(group, Math.max(now, this.#dispatchedAt), mayPropose, ops);
+    this.#settlements.takeOps(group, Math.max(now, this.#dispatchedAt), ops);
     // `onMigrated` relies on the local queue's messages being committed first.
     if (this.#direct?.isStoring === true) return ops;
     if (!this.#group.isRetired)

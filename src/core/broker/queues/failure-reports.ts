@@ -1,11 +1,11 @@
 /**
  * Collects the messages of a declared queue that readers could not process, on the active server, and turns them into
- * operations: `requeue`, or `fail` while the pair uses journal format 3. Source: PROTOCOL.md §2 Formats.
+ * `requeue` operations.
  */
 import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 
 type Failure = Pick<
   Extract<Op, { type: 'requeue' }>,
@@ -47,15 +47,10 @@ export class FailureReports {
   }
 
   /** Returns the operations to propose. `queue`: the queue's op ID. `at`: pair time (ms). */
-  takeOps(declared: DeclaredQueue, queue: OpId, at: number, mayPropose: MayPropose): readonly Op[] {
+  takeOps(queue: OpId, at: number): readonly Op[] {
     const failures = this.#failures;
     if (failures.length === 0) return [];
     this.clear();
-    if (mayPropose('requeue')) return failures.map((failure) => ({ type: 'requeue', queue, at, ...failure }));
-    // `fail` counts only towards a limit, and would delete a dead letter.
-    const hasLimit = hasFailedTooOften(declared, Infinity);
-    return failures
-      .filter(({ isFinal }) => isFinal || hasLimit)
-      .map(({ numbers, why, isFinal }) => ({ type: 'fail', name: declared.name, numbers, why, isFinal, at }));
+    return failures.map((failure) => ({ type: 'requeue', queue, at, ...failure }));
   }
 }

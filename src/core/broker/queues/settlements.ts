@@ -4,7 +4,7 @@
  */
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
-import type { MayPropose, Op } from '../operations/op.ts';
+import type { Op } from '../operations/op.ts';
 import type { ClientDrops } from './client-drops.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { DropCounter } from './drops.ts';
@@ -183,12 +183,10 @@ export class Settlements {
   }
 
   /** Adds the operations to propose to `ops`. `queue`: the op ID of the durable queue. `at`: pair time (ms). */
-  takeOps(queue: OpId, at: number, mayPropose: MayPropose, ops: Op[]): void {
+  takeOps(queue: OpId, at: number, ops: Op[]): void {
     if (this.#settled.length > 0) ops.push({ type: 'settleShared', group: queue, numbers: this.#settled });
     if (this.#settled.length > 0) this.#settled = [];
-    const { declared } = this.#group;
-    if (declared !== null)
-      for (const op of this.#failures.takeOps(declared, queue, at, mayPropose)) ops.push(op);
+    if (this.#group.declared !== null) for (const op of this.#failures.takeOps(queue, at)) ops.push(op);
   }
 
   clear(): void {

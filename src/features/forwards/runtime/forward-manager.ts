@@ -85,7 +85,7 @@ export type ForwardManagerDeps = Readonly<{
   epochs: () => Readonly<{ current: number; forced: number }>;
   disk: () => DiskSpace | null;
 }> &
-  Pick<QueueSourcesDeps, 'ensureQueue' | 'formats'>;
+  Pick<QueueSourcesDeps, 'ensureQueue'>;
 
 export class ForwardManager implements BrokerPlugin {
   readonly deps: ForwardManagerDeps;

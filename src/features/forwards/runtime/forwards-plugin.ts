@@ -1,7 +1,6 @@
 /** Plugs the forwards into a server: its queues, its journal and its connections. */
-import { required, type Feature } from '../../../base/index.ts';
+import { required } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
-import { readsQueues } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
 import { seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
@@ -26,10 +25,6 @@ export class ForwardsPlugin implements ServerPlugin {
 
   get queues(): readonly DeclaredQueue[] {
     return forwardQueues(this.#options);
-  }
-
-  get features(): readonly Feature[] {
-    return readsQueues(this.#options) ? ['queueForwards'] : [];
   }
 
   /** Replaces the forwards, whether this server is active or not. Resolves as `ForwardManager.changed`. */
@@ -64,8 +59,7 @@ export class ForwardsPlugin implements ServerPlugin {
           const { journal, identity } = replication.replica.store;
           return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
         },
-        ensureQueue: (name) => context.mayPropose('submit') && host.ensureQueue(name) === null,
-        formats: replication.formats,
+        ensureQueue: (name) => host.ensureQueue(name) === null,
         disk: () => replication.disk,
       },
       context,

@@ -238,12 +238,12 @@ export class QueueSource {
 
   /** Gives the messages their outcome, and proposes it. */
   #conclude(numbers: readonly number[], outcome: (unacked: UnackedDelivery) => void): void {
-    const { propose, mayPropose, pairClock } = this.#deps.context;
+    const { propose, pairClock } = this.#deps.context;
     for (const number of numbers) {
       const unacked = this.#held.get(number);
       if (unacked?.isQueued === true) outcome(unacked);
     }
-    for (const op of this.#consumer?.takeOps(mayPropose, pairClock.now()) ?? []) propose(op, null);
+    for (const op of this.#consumer?.takeOps(pairClock.now()) ?? []) propose(op, null);
   }
 
   /** Removes references. Returns the numbers of the messages of topics among them, which stay. */

@@ -2,9 +2,8 @@
  * The queues that forwards read, while this server is active. A source outlives a change of its forward's other settings,
  * so that no other consumer gets the messages that were in flight.
  */
-import { shellQuote, releasesOf, type Cancel } from '../../../base/index.ts';
+import { shellQuote, type Cancel } from '../../../base/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
-import type { PluginHost } from '../../../runtime/server/index.ts';
 import { fetchQueueOf, forwardedQueue, type ForwardFailure } from '../core/index.ts';
 import type { Forwards } from '../options.ts';
 import { forwardQueueName } from './flow-meter.ts';
@@ -15,11 +14,6 @@ const CHECK_MS = 1_000;
 const NO_DEMAND: Demand = { most: 0, least: 0 };
 /** A refused message becomes a dead letter only when a later one is accepted, so the forward needs more of them. */
 const DEMAND_AFTER_REFUSAL: Demand = { most: 10_000, least: 128 };
-const NEEDS_FORMAT: ForwardFailure = {
-  kind: 'later',
-  why: `a forward from a queue needs the format of release ${releasesOf('queueForwards').first}`,
-  todo: 'Start both servers with this release',
-};
 
 export type QueueSourcesDeps = Readonly<{
   context: ConnectionContext;
@@ -28,7 +22,6 @@ export type QueueSourcesDeps = Readonly<{
   isPaused: (name: string) => boolean;
   /** Creates a missing queue as for a client. Returns false if it can't. */
   ensureQueue: (name: string) => boolean;
-  formats: Pick<PluginHost['replication']['formats'], 'has' | 'raise'>;
 }>;
 
 export class QueueSources {
@@ -72,11 +65,9 @@ export class QueueSources {
 
   /** Creates the missing queues of the running forwards. */
   ensureQueues(): void {
-    const { context, running, ensureQueue, formats } = this.#deps;
+    const { context, running, ensureQueue } = this.#deps;
     this.#missing.clear();
     for (const { forward } of running.values()) {
-      if (forwardedQueue(forward) !== null) void formats.raise('queueForwards', true);
-      if (fetchQueueOf(forward) !== null) void formats.raise('amqp', true);
       for (const queue of [forwardedQueue(forward), fetchQueueOf(forward)])
         if (queue !== null && context.broker.queues.get(queue) === null && !ensureQueue(queue))
           this.#missing.add(queue);
@@ -94,7 +85,6 @@ export class QueueSources {
   failureOf(name: string): ForwardFailure | null {
     const queue = this.get(name)?.queue;
     if (queue === undefined) return null;
-    if (!this.#hasFormat) return NEEDS_FORMAT;
     const found = this.#deps.context.broker.queues.get(queue);
     const command = (verb: string): string => `\`lockstep queue ${verb} ${shellQuote(queue)}\``;
     if (found === null && this.#missing.has(queue))
@@ -106,11 +96,6 @@ export class QueueSources {
     return found?.terms?.isPaused === true
       ? { kind: 'later', why: `the queue ${queue} is paused`, todo: `To continue, run ${command('resume')}` }
       : null;
-  }
-
-  /** An earlier release with a forward of the same name would send the references as messages. Format 5 keeps it out. */
-  get #hasFormat(): boolean {
-    return this.#deps.formats.has('queueForwards');
   }
 
   #schedule(): void {
@@ -135,7 +120,7 @@ export class QueueSources {
     const source = new QueueSource({
       ...{ context, name, queue, own },
       client: { user: null, address: null, forward: { name, failure } },
-      demand: () => (this.#hasFormat ? demandOf(running.get(name)) : NO_DEMAND),
+      demand: () => demandOf(running.get(name)),
     });
     this.#sources.set(name, source);
     return source;

@@ -10,7 +10,6 @@ export const quoted = (text: string): string =>
   JSON.stringify(text.length > 100 ? `${text.slice(0, 97)}...` : text);
 
 export const jmsErrors = {
-  LS_AMQP_WAITS: (whyNot: string) => `AMQP clients are not served yet: ${whyNot}`,
   LS_AMQP_SILENT: (ms: number, isOpen: boolean) =>
     isOpen
       ? `was disconnected, because it sent nothing for ${ms} ms (twice amqp.idleTimeout, or amqp.workTimeout). If its program needs longer for a message, raise amqp.workTimeout. Otherwise check the client and its network`
@@ -44,8 +43,6 @@ export const jmsErrors = {
   LS_AMQP_STOLEN: (name: string) =>
     `the link ${quoted(name)} was attached again with the same client ID. Give each client its own ID, and each link its own name`,
   LS_AMQP_TRANSACTION: (why: string) => `the transaction ${why}`,
-  LS_XA_FORMAT: () =>
-    'XA transactions with two phases or several connections need the format of release 0.8.0. Run `lockstep store upgrade`',
   LS_XA_INCOMPLETE: (why: string) => `some of its work may be missing, because ${why}. Repeat it`,
   LS_XA_UNKNOWN: () => 'the pair does not know this XA branch. It has ended, or was never begun',
   LS_XA_STATE: (state: string, remedy: string) => `the XA branch is ${state}. ${remedy}`,

@@ -1,4 +1,4 @@
-/** What the handlers of the JMS layer share: waiting for the format, admitting the client under its ID, and its end. */
+/** What the handlers of the JMS layer share: admitting the client under its ID, and its end. */
 import { LIMITS, required, type Cancel } from '../../../base/index.ts';
 import type { LoginRefusal } from '../../access/index.ts';
 import type { Admitted } from '../client-admission.ts';
@@ -16,10 +16,6 @@ export type JmsHandlerDeps = Readonly<{
   context: JmsContext;
   containers: Containers;
   xa: ResourceManager;
-  /** Until the stores have the format for this layer, clients wait for a moment, or are turned away if there is a `whyNot`. */
-  gate: Readonly<{ isOpen: boolean; whyNot: string | null }>;
-  /** The connections that wait for the gate. */
-  waiting: Set<Connection>;
   /** The name under which clients see the pair. */
   containerId: () => string;
   version: string;
@@ -47,7 +43,6 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
     this.connection = connection;
     this.deps = deps;
     this.budget = new MemoryBudget(deps.context, connection);
-    if (!deps.gate.isOpen) deps.waiting.add(connection);
   }
 
   abstract get bufferedBytes(): number;
@@ -59,8 +54,7 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
   protected abstract part(reason: DisconnectReason): CloseAction;
 
   get mustWait(): boolean {
-    const { gate } = this.deps;
-    return this.isWaiting || (!gate.isOpen && gate.whyNot === null);
+    return this.isWaiting;
   }
 
   get isReceiver(): boolean {
@@ -82,8 +76,6 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
 
   read(): void {
     if (!this.connection.isOpen) return;
-    // Without an answer, clients try again.
-    if (this.deps.gate.whyNot !== null) return this.connection.end({ finalBytes: null, error: null });
     this.client?.beginRead();
     this.readFrames();
     this.client?.endRead();
@@ -101,7 +93,6 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
   }
 
   ended(): void {
-    this.deps.waiting.delete(this.connection);
     this.#cancelHeartbeat?.();
     this.leave();
     this.budget.endLinks();

@@ -5,7 +5,6 @@
 import { Conversions } from './conversions.ts';
 import { required, type JmsProtocol, type MemoryUse } from '../../../base/index.ts';
 import { accessErrors, describeClient } from '../../access/index.ts';
-import { FormatGate, type FeatureFormats } from '../../format-gate.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { Protocol, ProtocolHandler } from '../protocol-handler.ts';
@@ -13,7 +12,6 @@ import type { JmsClient } from './jms-client.ts';
 import type { JmsHandlerDeps } from './jms-handler.ts';
 import { Containers } from './containers.ts';
 import type { JmsContext } from './context.ts';
-import { jmsErrors } from './errors.ts';
 import { LiteralWarnings } from './literal-warnings.ts';
 import { ResourceManager } from './resource-manager.ts';
 
@@ -31,9 +29,8 @@ export type JmsServiceDeps = Pick<
 > &
   Pick<JmsHandlerDeps, 'containerId' | 'version' | 'peerReference'> &
   Readonly<{
-    /** False if this server has only MQTT listeners. Its stores then keep their format. */
+    /** False if this server has only MQTT listeners. */
     isEnabled: boolean;
-    formats: FeatureFormats;
     /** See `ResourceManager`. */
     forcedSeq: () => number;
     protocols: Readonly<Record<JmsProtocol, (deps: JmsHandlerDeps) => WireProtocol>>;
@@ -43,15 +40,11 @@ export class JmsService implements Protocol {
   readonly isEnabled: boolean;
   readonly xa: ResourceManager;
   readonly #context: JmsContext;
-  readonly #handlerDeps: JmsHandlerDeps;
-  readonly #gate: FormatGate;
-  readonly #formats: FeatureFormats;
-  #isOpen = false;
   readonly #containers = new Containers();
   readonly #protocols: ReadonlyMap<string, WireProtocol>;
 
   constructor(deps: JmsServiceDeps, common: ConnectionContext) {
-    const { options, amqp, destinations, formats, containerId, version, peerReference } = deps;
+    const { options, amqp, destinations, containerId, version, peerReference } = deps;
     const context = {
       ...common,
       options,
@@ -65,36 +58,20 @@ export class JmsService implements Protocol {
       paused: new Set<never>(),
       sendQueues: new Set<never>(),
     };
-    const waiting = new Set<Connection>();
     this.isEnabled = deps.isEnabled;
     this.#context = context;
     this.xa = new ResourceManager(context, deps.forcedSeq);
-    this.#formats = formats;
-    this.#gate = new FormatGate({
-      ...common,
-      formats,
-      feature: () => 'amqp',
-      warning: (whyNot) => ({ code: 'LS_AMQP_WAITS', text: jmsErrors.LS_AMQP_WAITS(whyNot) }),
-      onRefused: () => this.#readWaiting(),
-    });
-    this.#handlerDeps = {
-      ...{ context, waiting, containerId, version, peerReference },
+    const handlerDeps = {
+      context,
+      containerId,
+      version,
+      peerReference,
       containers: this.#containers,
-      gate: this,
       xa: this.xa,
     };
     this.#protocols = new Map(
-      Object.entries(deps.protocols).map(([name, create]) => [name, create(this.#handlerDeps)]),
+      Object.entries(deps.protocols).map(([name, create]) => [name, create(handlerDeps)]),
     );
-  }
-
-  get isOpen(): boolean {
-    return this.#isOpen;
-  }
-
-  /** Why clients are not served yet; null if they are, without such listeners, and on the standby. */
-  get whyNot(): string | null {
-    return this.#gate.whyNot;
   }
 
   /** The first of the clients that are not read, because too many of their messages wait. */
@@ -138,27 +115,6 @@ export class JmsService implements Protocol {
     ).createHandler(connection);
   }
 
-  claimed(): void {
-    if (!this.isEnabled) return;
-    if (this.#formats.has('amqp')) this.#open();
-    else void this.#gate.open(() => this.#open());
-  }
-
-  #open(): void {
-    this.#gate.clear('AMQP clients are now served');
-    this.#isOpen = true;
-    this.#readWaiting();
-  }
-
-  #readWaiting(): void {
-    const { waiting } = this.#handlerDeps;
-    // The other plugins must know of the claim before a client is read.
-    this.#context.clock.soon(() => {
-      for (const connection of [...waiting]) connection.read();
-      if (this.#isOpen) waiting.clear();
-    });
-  }
-
   delivered(): void {
     if (this.size > 0) for (const protocol of this.#protocols.values()) protocol.delivered?.();
   }
@@ -181,8 +137,6 @@ export class JmsService implements Protocol {
 
   end(): void {
     this.#context.conversions.clear();
-    this.#isOpen = false;
-    this.#gate.clear();
     this.xa.open.clear();
     for (const protocol of this.#protocols.values()) protocol.end?.();
     for (const sends of this.#context.sendQueues) sends.drop('this server is no longer active');

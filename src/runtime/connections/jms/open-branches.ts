@@ -93,7 +93,6 @@ export class OpenBranches {
   /** Begins the branch, or joins or resumes it. `create` returns the transaction for a new one. */
   associate(xid: string, member: BranchMember, create: () => ClientTransaction): OpenBranch {
     const known = this.#open.get(xid);
-    if (!this.#context.mayPropose('xaJoin')) known?.transaction.fail(FAILURES.format);
     if (known?.members.has(member) === true) known.transaction.clientResets += 1;
     const branch = known ?? new OpenBranch(xid, member.client.owner.user, create());
     this.#open.set(xid, branch);
@@ -106,15 +105,11 @@ export class OpenBranches {
    * a new BEGIN, and a client replays only what follows its last one.
    */
   dissociate(branch: OpenBranch, member: BranchMember, done: () => void): void {
-    const { mayPropose, propose } = this.#context;
+    const { propose } = this.#context;
     const { xid, transaction } = branch;
     branch.members.set(member, branch.associationsOf(member) - 1);
     if (transaction.failure === null) transaction.startTimeout();
-    if (
-      branch.join === 'unknown' &&
-      (transaction.hasWork || transaction.failure !== null) &&
-      mayPropose('xaJoin')
-    ) {
+    if (branch.join === 'unknown' && (transaction.hasWork || transaction.failure !== null)) {
       branch.join = 'proposed';
       propose({ type: 'xaJoin', xid }, () => {
         branch.join = 'stored';
@@ -126,9 +121,8 @@ export class OpenBranches {
 
   /** The same for a branch that has failed. Only this server knows that, and the next one might take a replay for all of its work. */
   dissociateFailed(xid: string, done: () => void): void {
-    const { broker, mayPropose, propose } = this.#context;
-    if (isTooLong(xid) || broker.branches.get(xid)?.stage === 'joined' || !mayPropose('xaJoin'))
-      return done();
+    const { broker, propose } = this.#context;
+    if (isTooLong(xid) || broker.branches.get(xid)?.stage === 'joined') return done();
     propose({ type: 'xaJoin', xid }, done);
   }
 

@@ -44,7 +44,6 @@ export class ResourceManager {
     // Without work, its commit writes nothing.
     if (!transaction.hasWork)
       return this.#propose(branch, undefined, (refused) => done(refused ?? 'readOnly'));
-    if (!this.#context.mayPropose('xaPrepare')) transaction.fail(FAILURES.format);
     this.#propose(branch, { xid, request, user: branch.user }, (refused) => done(refused ?? 'ok'));
   }
 

@@ -36,7 +36,6 @@ export const FAILURES = {
   hidden: incomplete(
     'its client may not have redelivered the messages of an earlier branch that was rolled back',
   ),
-  format: refusal('LS_XA_FORMAT', 'illegalState'),
   xid: tooLarge(
     `its XID has more than ${LIMITS.xidBytes} bytes. Give the transaction manager a shorter name`,
   ),
@@ -61,7 +60,6 @@ export const heuristicRefusal = (decision: Decision): XaRefusal =>
 
 const ROLLBACK_CODES: Readonly<Partial<Record<string, keyof typeof XA>>> = {
   LS_XA_INCOMPLETE: 'RBCOMMFAIL',
-  LS_XA_FORMAT: 'RBOTHER',
 };
 
 export function xaRolledBack(why: Refusal): XaRefusal {

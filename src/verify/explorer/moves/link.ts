@@ -5,7 +5,6 @@
  */
 import { otherServer } from '../../../base/index.ts';
 import {
-  FIRST_FORMATS,
   followingOf,
   FORMATS,
   incarnation,
@@ -20,7 +19,7 @@ import { enqueueCall } from './calls.ts';
 import type { MoveBuilder } from './move-builder.ts';
 import { linkDown, reportOf, type Frame } from '../world/world.ts';
 
-const RELEASE: Release = { program: '', knows: FORMATS.knows, uses: FIRST_FORMATS };
+const RELEASE: Release = { program: 'explored', knows: FORMATS, uses: FORMATS };
 
 export const hasHellos = (move: MoveBuilder): boolean =>
   move.own.link.mine !== null && move.own.link.theirs !== null;

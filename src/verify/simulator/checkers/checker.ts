@@ -29,6 +29,8 @@ export type CheckerView = Readonly<{
   jms: JmsLog | null;
   /** Null if the run has no failing programs. */
   orders: OrderClients | null;
+  /** Null if both servers have this release from the start. */
+  upgrade: Readonly<{ step: 'forbidden' | 'allowed' | 'commanded' }> | null;
   /** Returns true if a clock was changed or stopped in this run, so that pair time may jump at a restart. */
   mayTimeJump: () => boolean;
   /** Returns true if a disk has been full or nearly full in this run. */

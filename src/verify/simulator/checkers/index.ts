@@ -8,6 +8,7 @@ import { consumersServed } from './consumers-served.ts';
 import { equalStores } from './equal-stores.ts';
 import { exactlyOnce } from './exactly-once.ts';
 import { fetchedAfterCommit } from './fetched-after-commit.ts';
+import { formatsFollowRule } from './formats-follow-rule.ts';
 import { forwardDeadLetters } from './forward-dead-letters.ts';
 import { forwardInFlight } from './forward-in-flight.ts';
 import { forwardOnce } from './forward-once.ts';
@@ -61,6 +62,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   onlyNamedServe(view),
   noDivergence(),
   truthfulTails(),
+  formatsFollowRule(view),
   retainedLast(view),
   willsPublished(view),
   leavesAtOnce(view),

@@ -1,9 +1,8 @@
 /**
  * Checks the queue that an operator creates, changes, purges and deletes. What a command has confirmed stays so. A
  * purge removes the messages before it and counts them, and no message published after it is lost. Source:
- * docs/reference/queues.md; PROTOCOL.md §2 Formats.
+ * docs/reference/queues.md.
  */
-import { SERVERS } from '../../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -11,7 +10,6 @@ import {
   type DeclaredQueue,
   type OpOutcome,
 } from '../../../core/broker/index.ts';
-import { hasFeature } from '../../../core/pair/index.ts';
 import { idsIn, type QueueLog } from '../clients/queue-log.ts';
 import type { QueueCommandEvent } from '../clients/queue-operator.ts';
 import type { Checker, CheckerView, InvariantViolation } from './checker.ts';
@@ -24,15 +22,6 @@ export function queueCommands({ pair, managedQueue: log }: CheckerView): Checker
   return {
     guarantee: GUARANTEE,
     onQueueCommand: (event) => audit.onCommand(event, pair.clock.now()),
-    onCommit: () => {
-      for (const name of SERVERS) {
-        const { server } = pair.machines[name];
-        if (server === null || server.broker.queues.get(log.name) === null) continue;
-        if (!hasFeature(server.replication.replica.store.uses, 'managedQueues'))
-          return `the store of the ${name} has an operator's queue, but does not say that it uses its format`;
-      }
-      return null;
-    },
     onEnd: () => {
       audit.onCommand({ stage: 'asked' }, pair.clock.now());
       return pair.active === null ? null : audit.check(pair.active.broker);

@@ -69,7 +69,7 @@ export class QueueOperator {
     );
   }
 
-  /** The first command comes within `withinMs`, so that the formats are raised in any state of the pair. */
+  /** The first command comes within `withinMs`. */
   start(withinMs: number): void {
     this.#schedule(this.#deps.random.unit() * withinMs);
   }
@@ -93,16 +93,15 @@ export class QueueOperator {
       this.publisher.burst(random.below(BURST.messagesMax));
       const isCurrent = (): boolean => turn === this.#turn && machine.server === server;
       pair.clock.after(random.unit() * BURST.beforeMsMax, () => {
-        if (server !== null && !machine.isFrozen) void this.#command(server, isCurrent);
+        if (server !== null && !machine.isFrozen) this.#command(server, isCurrent);
       });
     });
   }
 
-  async #command(server: ServerCore, isCurrent: () => boolean): Promise<void> {
+  #command(server: ServerCore, isCurrent: () => boolean): void {
     const { onCommand, report } = this.#deps;
-    const { formats, pipeline } = server.replication;
+    const { pipeline } = server.replication;
     if (!isCurrent() || !ACTIVE_STATES.includes(server.pair.state)) return;
-    if ((await formats.raise('managedQueues')) !== null || !isCurrent()) return;
     onCommand({ stage: 'asked' });
     pipeline.propose({ type: 'barrier' }, () => {
       if (!isCurrent()) return;

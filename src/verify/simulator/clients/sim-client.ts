@@ -48,8 +48,6 @@ export type ClientHandlers = Readonly<{
 }>;
 
 export type SimClientDeps = Readonly<{
-  /** No queue is declared beside an early release, so a message to a queue may be refused. */
-  mayMissQueues?: boolean;
   /** Null for MQTT 3.1.1. */
   mqtt5?: Mqtt5Settings | null;
   clientId: string;
@@ -72,7 +70,6 @@ const RECONNECT_MS = { min: 20, max: 300 };
 /** Reason codes from here on are failures. Source: MQTT 5.0 §2.4. */
 const FAILURE = 0x80;
 const QUOTA_EXCEEDED = 0x97;
-const TOPIC_NAME_INVALID = 0x90;
 /**
  * For a packet identifier that was released before a failover, if the answer was lost. This is not an error.
  * Source: MQTT 5.0 §3.6.2.1, §3.7.2.1.
@@ -218,11 +215,11 @@ export class SimClient {
         this.#count(packet);
         return this.#handlers.delivered?.(packet);
       case 'puback':
-        if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
+        if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
         this.#checkReason(packet);
         return this.#handlers.acknowledged?.(packet.packetId);
       case 'pubrec':
-        if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
+        if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
         this.#checkReason(packet);
         return this.#handlers.onPubrec?.(packet.packetId);
       case 'pubrel':
@@ -248,10 +245,6 @@ export class SimClient {
     const { receiveMax } = this.#mqtt5;
     if (this.#unacked.size > receiveMax)
       this.#handlers.protocolError?.(`is sent more than ${receiveMax} messages at once`);
-  }
-
-  #isRefusal(reason: number): boolean {
-    return reason === QUOTA_EXCEEDED || (reason === TOPIC_NAME_INVALID && this.#deps.mayMissQueues === true);
   }
 
   #checkReason({ type, reason }: Readonly<{ type: string; reason: number }>): void {

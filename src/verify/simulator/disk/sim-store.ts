@@ -5,7 +5,7 @@
 import { assert, required } from '../../../base/index.ts';
 import {
   covers,
-  FIRST_FORMATS,
+  LAST_RELEASE_FORMATS,
   storeId,
   seq,
   type PairId,
@@ -100,7 +100,7 @@ export class SimStoreRoot implements StoreRoot {
   }
 
   #make(identity: StoreIdentity, start: JournalPosition): Promise<void> {
-    const uses = FIRST_FORMATS;
+    const uses = LAST_RELEASE_FORMATS;
     const content = {
       identity,
       uses,

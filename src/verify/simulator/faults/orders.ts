@@ -22,7 +22,7 @@ export const shipperStuck: FaultAction = (args) => {
 
 export const queuePaused: FaultAction = (args) => {
   const { operator } = ordersOf(args);
-  void operator.pause();
+  operator.pause();
   mayInterrupt(args);
   args.later(() => operator.resume());
 };

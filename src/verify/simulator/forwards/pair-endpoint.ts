@@ -142,19 +142,16 @@ export class PairEndpoint implements SimEndpoint {
     const { clock, primary, secondary } = this.#pair;
     const log = new JmsLog({ note: nothing, onDelivery: nothing, reportViolation: fail });
     const ports = { primary: primary.port, secondary: secondary.port };
-    return new FailoverConnection(
-      { clientId: 'clerk', clock, random, ports, log, mayBeServed: () => true },
-      (session) => {
-        if (this.#destination.outage !== null) return;
-        const link = new Prefetcher(session, { name: 'clerk', source: { address: REMOTE_QUEUE } });
-        const consume = (): void =>
-          link.next(({ id }) => {
-            session.client.settle(id);
-            consume();
-          });
-        consume();
-      },
-    );
+    return new FailoverConnection({ clientId: 'clerk', clock, random, ports, log }, (session) => {
+      if (this.#destination.outage !== null) return;
+      const link = new Prefetcher(session, { name: 'clerk', source: { address: REMOTE_QUEUE } });
+      const consume = (): void =>
+        link.next(({ id }) => {
+          session.client.settle(id);
+          consume();
+        });
+      consume();
+    });
   }
 }
 

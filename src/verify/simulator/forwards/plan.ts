@@ -36,7 +36,6 @@ export type SimForwardKind = keyof typeof KINDS;
 export const SIM_FORWARD_KINDS = Object.keys(KINDS) as SimForwardKind[]; // the keys of a constant object
 
 const isFromQueue = (kind: SimForwardKind): boolean => kind.startsWith('queue-');
-/** Earlier releases don't have these kinds. */
 export const needsAmqp = (kind: SimForwardKind): boolean => isFromQueue(kind) || 'isPair' in KINDS[kind];
 
 /** The queue that a forward reads. The sensor fills it, and so does a second forward, which fetches. */

@@ -45,18 +45,14 @@ export type ForwardsPlan = Readonly<{
 }>;
 
 /** Returns null if the run has no forwards. Uses its own random numbers, so that such a run is not affected. */
-export function drawForwards(
-  seed: number,
-  given: ForwardChoice | null,
-  hasOlderRelease: boolean,
-): ForwardsPlan | null {
+export function drawForwards(seed: number, given: ForwardChoice | null): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const hasAmqp = !hasOlderRelease && seed % AMQP_EACH === 0;
+  const hasAmqp = seed % AMQP_EACH === 0;
   const possible = SIM_FORWARD_KINDS.filter((kind) => needsAmqp(kind) === hasAmqp);
   const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(possible));
   const choice = given ?? (isDrawn ? 'any' : 'none');
-  if (choice === 'none' || (choice !== 'any' && hasOlderRelease && needsAmqp(choice))) return null;
+  if (choice === 'none') return null;
   const kinds: readonly SimForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];
   const isLimited = random.chance(LIMITED_PART);
   const plans = kinds.map((kind) => drawForwardPlan(random, kind, isLimited));

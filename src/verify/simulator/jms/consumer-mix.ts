@@ -72,8 +72,7 @@ export function consumerMix(deps: ProgramDeps, pair: SimPair): JmsProgram<OpenWi
     const queue = server?.broker.queues.get(MIXED_QUEUE);
     if (!server || !queue || !pair.machines[server.me].port.isOpen || pair.machines[server.me].isFrozen)
       return;
-    const op = opFor(queue);
-    if (server.replication.formats.mayPropose(op.type)) server.replication.pipeline.propose(op, null);
+    server.replication.pipeline.propose(opFor(queue), null);
   };
   const isPaused = (): boolean => pair.active?.broker.queues.get(MIXED_QUEUE)?.terms?.isPaused === true;
 

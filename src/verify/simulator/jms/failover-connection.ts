@@ -23,8 +23,6 @@ export type JmsDeps = Pick<SimClientDeps, 'clientId' | 'clock' | 'random' | 'isS
     log: JmsLog;
     /** The name of the client library, if it is not Qpid JMS. */
     product?: string;
-    /** Returns false while a server has a release without AMQP. */
-    mayBeServed: () => boolean;
   }>;
 
 /** One connection. */
@@ -149,8 +147,6 @@ export class FailoverConnection {
   }
 
   #opened(session: JmsSession): void {
-    const { clientId, log, mayBeServed } = this.#deps;
-    if (!mayBeServed()) log.events.reportViolation(`${clientId} is served beside a release without AMQP`);
     this.#isOpen = true;
     this.#onOpen(session);
   }

@@ -1,10 +1,8 @@
-/** The JMS clients of a run, and the upgrade that they wait for if one server has release 0.3.0. */
-import type { ServerName } from '../../../base/index.ts';
+/** The JMS clients of a run. */
 import { isDeadLetterQueue, type Broker } from '../../../core/broker/index.ts';
 import type { AmqpOptions } from '../../../runtime/connections/index.ts';
 import type { SimClientDeps } from '../clients/sim-client.ts';
 import { defaultAmqp, type SimPair } from '../pair/sim-pair.ts';
-import { CURRENT_RELEASE } from '../pair/sim-release.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { consumerMix } from './consumer-mix.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
@@ -45,34 +43,25 @@ export const drawJmsPlan = (
 
 export type JmsClientsDeps = Readonly<{
   pair: SimPair;
-  random: SimRandom;
   hasPrograms: boolean;
   mixRandom: SimRandom | null;
   xaRandom: SimRandom | null;
-  /** The server with release 0.3.0; null if there is none. */
-  older: ServerName | null;
   client: (clientId: string, random?: SimRandom) => SimClientDeps;
   events: JmsLogEvents;
-  report: (text: string) => void;
 }>;
 
 type Connection = Pick<FailoverConnection, 'isOpen' | 'start' | 'stop' | 'drop'>;
 
 export class JmsClients {
   readonly log: JmsLog;
-  readonly #deps: JmsClientsDeps;
   readonly #programs: readonly JmsProgram<Connection>[];
-  #isUpgraded: boolean;
   #phase: 'sending' | 'finishing' | 'stopped' = 'sending';
 
   constructor(deps: JmsClientsDeps) {
-    this.#deps = deps;
-    this.#isUpgraded = deps.older === null;
     this.log = new JmsLog(deps.events);
     const depsOf = (clientId: string, random?: SimRandom): ProgramDeps => ({
       ...deps.client(clientId, random),
       log: this.log,
-      mayBeServed: () => this.#isUpgraded,
       isFinishing: () => this.#phase !== 'sending',
     });
     const { xaRandom } = deps;
@@ -85,27 +74,8 @@ export class JmsClients {
     ];
   }
 
-  get isUpgraded(): boolean {
-    return this.#isUpgraded;
-  }
-
   get connections(): readonly Connection[] {
     return this.#programs.map(({ connection }) => connection);
-  }
-
-  /** Upgrades the older server at a random time below `msMax`. */
-  scheduleUpgrade(msMax: number): void {
-    const { pair, random, older, report } = this.#deps;
-    if (older === null) return;
-    pair.clock.after(random.unit() * msMax, () => {
-      const machine = pair.machines[older];
-      report(`an operator upgrades the ${older}`);
-      this.#isUpgraded = true;
-      machine.install(CURRENT_RELEASE);
-      if (!machine.isRunning) return;
-      machine.crash();
-      machine.start();
-    });
   }
 
   /** Stops creating messages. Those without an outcome are still sent. */

@@ -140,9 +140,8 @@ export class OpenWireConnection {
   }
 
   #replay(): void {
-    const { clientId, clock, log, mayBeServed } = this.#deps;
+    const { clientId, clock } = this.#deps;
     const waiting = [...this.#requests].filter(([, { afterCut }]) => afterCut !== 'replayed');
-    if (!mayBeServed()) log.events.reportViolation(`${clientId} is served beside a release without AMQP`);
     this.#hasSentState = true;
     this.write({
       kind: 'ConnectionInfo',

@@ -20,8 +20,6 @@ export class XaManager {
   readonly #deps: JmsDeps;
   readonly #first: OpenWireConnection;
   #count = 0;
-  /** False after a refusal for the format of the stores, until a branch is committed. */
-  #mayStore = true;
 
   constructor(deps: JmsDeps, first: OpenWireConnection) {
     this.#deps = deps;
@@ -37,23 +35,19 @@ export class XaManager {
   /** Ends the session's work, and then the branch. `joined`: returns a further send for the second connection, if it has one. */
   finish(id: XaTransactionId, joined: (connection: OpenWireConnection) => Request | null, done: Done): void {
     const { clock, random } = this.#deps;
-    const finished: Done = (isCommitted, refusal) => {
-      this.#mayStore = isCommitted || (this.#mayStore && refusal?.includes('LS_XA_FORMAT') !== true);
-      done(isCommitted, refusal);
-    };
     const complete = (): void => {
-      if (this.#mayStore && !random.chance(PARTS.onePhase)) return this.#prepare(id, finished);
+      if (!random.chance(PARTS.onePhase)) return this.#prepare(id, done);
       this.#first.request(
         () => step(id, 'commit'),
         (refusal) => {
           this.#forget(id);
-          finished(refusal === null, refusal);
+          done(refusal === null, refusal);
         },
         'inDoubt',
       );
     };
     this.#ask(this.#first, id, 'end', () => {
-      const send = this.#mayStore && random.chance(PARTS.joins) ? joined(this.second) : null;
+      const send = random.chance(PARTS.joins) ? joined(this.second) : null;
       if (send === null) return complete();
       for (const command of [step(id, 'begin'), send]) this.second.track(this.second.numbered(command));
       this.#ask(this.second, id, 'end', () => clock.after(random.unit() * DECISION_MS_MAX, complete));

@@ -15,7 +15,6 @@ import { shipper, shop } from './shop-and-shipper.ts';
 type OrderClientsDeps = Readonly<{
   pair: SimPair;
   client: (clientId: string) => SimClientDeps;
-  mayBeServed: () => boolean;
   events: JmsLogEvents;
   onOrder: (event: OrderEvent) => void;
 }>;
@@ -32,11 +31,11 @@ export class OrderClients {
   readonly #shop: JmsProgram;
   #isFinishing = false;
 
-  constructor(plan: OrderPlan, { pair, client, mayBeServed, events, onOrder }: OrderClientsDeps) {
+  constructor(plan: OrderPlan, { pair, client, events, onOrder }: OrderClientsDeps) {
     const orders = new OrderLog(pair.clock, events, onOrder);
     const depsOf = (clientId: string): ProgramDeps => ({
       ...client(clientId),
-      ...{ log: orders.jms, mayBeServed, isFinishing: () => this.#isFinishing },
+      ...{ log: orders.jms, isFinishing: () => this.#isFinishing },
     });
     const workerDeps = { orders, isDatabaseDown: () => this.isDatabaseDown };
     const workers = plan.workers.map((style, n) => {

@@ -3,7 +3,6 @@
  * answer may or may not have taken effect.
  */
 import { SERVERS } from '../../../base/index.ts';
-import { hasFeature } from '../../../core/pair/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { DEAD_ORDERS, ORDERS, PARKED, type Order, type OrderLog } from './order-log.ts';
@@ -55,13 +54,10 @@ export class OrderOperator {
           this.#log.jms.events.reportViolation(`${order.message.id} is still in ${queue} after its deletion`);
   }
 
-  async pause(): Promise<void> {
+  pause(): void {
     const { server } = this;
     const pause = (this.#pause ??= {});
-    if (server === null || !hasFeature(this.#pair.machines[server.me].knows, 'queuePause')) return;
-    if ((await server.replication.formats.raise('queuePause')) !== null) return;
-    if (this.server !== server || this.#pause !== pause) return;
-    server.replication.pipeline.propose({ type: 'pauseQueue', name: ORDERS, isPaused: true }, (outcome) => {
+    server?.replication.pipeline.propose({ type: 'pauseQueue', name: ORDERS, isPaused: true }, (outcome) => {
       if (outcome.type !== 'applied' || this.#pause !== pause) return;
       this.#log.pausedAt ??= this.#pair.clock.now();
       this.#log.count('pauses');
@@ -75,12 +71,8 @@ export class OrderOperator {
     let isDone = false;
     const ask = (): void => {
       if (isDone || this.#pause !== null) return;
-      const replication = this.server?.replication;
-      // In an earlier format, no queue is paused.
-      replication?.pipeline.propose(
-        replication.formats.mayPropose('pauseQueue')
-          ? { type: 'pauseQueue', name: ORDERS, isPaused: false }
-          : { type: 'barrier' },
+      this.server?.replication.pipeline.propose(
+        { type: 'pauseQueue', name: ORDERS, isPaused: false },
         () => (isDone = true),
       );
       this.#pair.clock.after(RETRY_MS, ask);

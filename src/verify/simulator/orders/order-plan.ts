@@ -36,7 +36,7 @@ export function drawOrderPlan(random: SimRandom, given: Partial<OrderChoices>): 
     keepOrder: random.chance(0.3),
   };
   const queues = queuesFrom({
-    [ORDERS]: { from: [], messagesMax: 20, failuresMax, ...(hasBackoff ? backoff : {}) },
+    [ORDERS]: { from: [], messagesMax: 20, failuresMax, ...(hasBackoff ? backoff : { redeliveryDelay: 0 }) },
     [PARKED]: { from: [], messagesMax: 6, whenFull: 'dropOldest' },
     [SHIPPING]: { from: [], messagesMax: 3, failuresMax: 0 },
     [POSTPONED]: { from: [], failuresMax: 0 },

@@ -1,4 +1,4 @@
-/** The host of a server, as planted bugs and earlier releases see it: its name, its disk and its process. */
+/** The host of a server, as planted bugs and the last release see it: its name, its disk and its process. */
 import type { ServerName } from '../../../base/index.ts';
 import type { SimDisk } from '../disk/sim-disk.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';

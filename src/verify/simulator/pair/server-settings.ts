@@ -4,7 +4,7 @@
  */
 import type { Random, ServerName } from '../../../base/index.ts';
 import type { Broker, DeclaredQueue, PagingSizes } from '../../../core/broker/index.ts';
-import { incarnation, hasFeature, type PairOptions } from '../../../core/pair/index.ts';
+import { incarnation, type PairOptions } from '../../../core/pair/index.ts';
 import { ACCESS_DEFAULTS, AccessController } from '../../../runtime/access/index.ts';
 import type { AmqpOptions, MqttOptions } from '../../../runtime/connections/index.ts';
 import type { DiskReserve } from '../../../runtime/replication/index.ts';
@@ -62,7 +62,7 @@ export type SimServerRequest = Readonly<{
  * The release of the server's program and the state machine of the pair. A planted bug can replace the
  * latter.
  */
-export type SimProgram = Pick<ServerSettings, 'formats' | 'step'>;
+export type SimProgram = Pick<ServerSettings, 'program' | 'formats' | 'holdsUpgrade' | 'step'>;
 
 export const simSettings = (
   {
@@ -78,15 +78,15 @@ export const simSettings = (
     leavesSlowDisk,
     capacity,
   }: SimServerRequest,
-  { formats, step }: SimProgram,
+  program: SimProgram,
   random: Random,
 ): ServerSettings => ({
-  ...{ me, timing, mqtt, amqp, formats, step, virtualTopicOf, leavesSlowDisk, capacity },
+  ...{ me, timing, mqtt, amqp, queues, plugins, virtualTopicOf, leavesSlowDisk, capacity },
+  ...program,
   /** Generated when the store is open. */
   get incarnation() {
     return incarnation(random.id());
   },
-  program: 'simulated',
   answers: () => ['simulated'],
   addresses: { peer: CLIENTS_SIDE, own: null },
   mayFoundAlone: newPair,
@@ -100,7 +100,5 @@ export const simSettings = (
   checkpoint: CHECKPOINT,
   storeCheck: { checkInterval: 20_000, checkRate: 1024 * 1024 },
   diskReserve: SIM_DISK_SPACE,
-  // Earlier releases have no such settings.
-  ...(hasFeature(formats.knows, 'declaredQueues') ? { queues, plugins } : { queues: [], plugins: [] }),
   pair: 'simulated',
 });

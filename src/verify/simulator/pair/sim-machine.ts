@@ -4,7 +4,7 @@
  */
 import { JMS_PROTOCOLS, type Clock, type Log, type ServerName } from '../../../base/index.ts';
 import type { Broker } from '../../../core/broker/index.ts';
-import { stepPair, hasFeature, type Formats, type Stamp } from '../../../core/pair/index.ts';
+import { stepPair, type Stamp } from '../../../core/pair/index.ts';
 import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
 import {
@@ -97,6 +97,7 @@ export class SimMachine {
   #stopping: Promise<void> | null = null;
   #channel: Channel | null = null;
   #rpc: SimRpc | null = null;
+  #holdsUpgrade = false;
   #isFrozen = false;
   #isPoweredOff = false;
   readonly #deps: SimMachineDeps;
@@ -133,11 +134,6 @@ export class SimMachine {
 
   get isRunning(): boolean {
     return this.#process !== null;
-  }
-
-  /** The formats of the installed release. */
-  get knows(): Formats {
-    return this.#release.formats.knows;
   }
 
   get isFrozen(): boolean {
@@ -195,17 +191,20 @@ export class SimMachine {
     const { request, network, plant, events } = this.#deps;
     const release = this.#release;
     if (this.missing !== null) throw new Error(this.missing);
-    const ownRoot = release.root(new SimStoreRoot(this.disk));
+    const ownRoot = new SimStoreRoot(this.disk);
     const root = plant.root?.(ownRoot, this) ?? ownRoot;
     const channel = release.channel(network.channel(this.name), this);
     this.#channel = channel;
-    const program = { formats: release.formats, step: plant.step?.(stepPair, this) ?? stepPair };
+    const program = {
+      program: release.program,
+      formats: release.formats,
+      holdsUpgrade: () => release === CURRENT_RELEASE && this.#holdsUpgrade,
+      step: plant.step?.(stepPair, this) ?? stepPair,
+    };
     const forwards = plant.forwards?.(request.forwards) ?? request.forwards;
     const forwarding = this.#deps.forwarding(process);
     this.forwards = new ForwardsPlugin(forwards, plant.forwarding?.(forwarding) ?? forwarding);
     const settings = simSettings({ ...request, plugins: [this.forwards], newPair }, program, this.#random);
-    // Earlier releases have no such listener.
-    const hasAmqp = request.hasAmqp && hasFeature(release.formats.knows, 'amqp');
     const late: { server: ServerCore | null } = { server: null };
     const rpc = new SimRpc(() => {
       const other = this.#deps.other();
@@ -219,15 +218,15 @@ export class SimMachine {
         random: this.#random,
         log: ownLog,
         root,
-        ...(release === CURRENT_RELEASE ? { rpc } : {}),
+        rpc,
         arbiter: (arbiterEvents) => {
-          const arbiter = release.arbiter(this.#arbiter(process, arbiterEvents));
+          const arbiter = this.#arbiter(process, arbiterEvents);
           return plant.arbiter?.(arbiter, this, this.#deps.share) ?? arbiter;
         },
         gateway: this.gateway.port(process),
         channel: deferredWhileFrozen(process, plant.channel?.(channel, this) ?? channel),
         listeners: [
-          ...(hasAmqp ? JMS_PROTOCOLS.map((protocol) => this.port.jmsListener(protocol)) : []),
+          ...(request.hasAmqp ? JMS_PROTOCOLS.map((protocol) => this.port.jmsListener(protocol)) : []),
           this.port.listener(process),
         ],
         clientNetwork: {
@@ -387,6 +386,12 @@ export class SimMachine {
     this.disk.clearFaults();
     this.missing = null;
     if (this.exitCode === null) this.start();
+  }
+
+  /** Sets or removes the profile's key that holds the step to the current format. */
+  holdUpgrade(holds: boolean): void {
+    this.#holdsUpgrade = holds;
+    this.#process?.whenAwake(() => this.#server?.upgradeHoldChanged());
   }
 
   /** Installs another release. It applies from the next run of the process. */

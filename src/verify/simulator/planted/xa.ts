@@ -49,10 +49,10 @@ export const XA_BUGS = {
   joinNotStored: {
     description:
       'only the active server knows that a second connection has joined a branch (docs/clients/xa.md)',
-    plant: changing(({ amqp: { xa }, replication: { formats } }) => {
+    plant: changing(({ amqp: { xa } }) => {
       const associate = xa.open.associate.bind(xa.open);
       xa.open.associate = (xid, member, create) =>
-        Object.assign(associate(xid, member, create), formats.mayPropose('xaJoin') ? { join: 'stored' } : {});
+        Object.assign(associate(xid, member, create), { join: 'stored' });
     }),
     ...NEEDS,
   },

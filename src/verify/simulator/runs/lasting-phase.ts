@@ -30,7 +30,6 @@ type LastingDeps = LastingPlan &
   Readonly<{
     world: FaultWorld;
     clients: RunClients;
-    hasOlderRelease: boolean;
     /** Lets time pass. Returns false once a guarantee is broken. */
     run: (ms: number) => Promise<boolean>;
     onSample: (sample: LastingSample) => void;
@@ -114,18 +113,18 @@ export class LastingPhase {
   }
 
   get #isOnlySlow(): boolean {
-    return this.#fault.isOnlySlow === true && this.#limit !== null && !this.#deps.hasOlderRelease;
+    return this.#fault.isOnlySlow === true && this.#limit !== null;
   }
 
   /** The verdict of `lockstep status`. While heartbeats are prompt, that of each server alone counts too. */
   #isProtected(): boolean {
-    const { world, hasOlderRelease } = this.#deps;
+    const { world } = this.#deps;
     const [primary = null, secondary = null] = SERVERS.map((name) => {
       const { server, isFrozen } = world.pair.machines[name];
       return isFrozen ? null : server?.pair.status();
     });
     const views = [{ primary, secondary }];
-    if (this.#fault.effect === 'spares' && !hasOlderRelease)
+    if (this.#fault.effect === 'spares')
       views.push({ primary, secondary: null }, { primary: null, secondary });
     return views.some((view) => pairVerdict(view).word === 'PROTECTED');
   }

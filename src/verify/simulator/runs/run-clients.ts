@@ -19,7 +19,7 @@ import type { OrderEvent } from '../orders/order-log.ts';
 import type { Plant } from '../pair/plant.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import { SimRandom } from '../time/sim-random.ts';
-import { knowsAmqpAndOperators, knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
+import type { RunPlan } from './run-plan.ts';
 import type { Trace } from './trace.ts';
 
 /** Minimum average time between two messages of a publisher. The maximum is fifty times as long. */
@@ -34,7 +34,8 @@ const MQTT5_PART = 0.15;
 const LATECOMERS_PART = 0.2;
 
 /** Session expiry. */
-const FOR_EVER = 0xffff_ffff;
+/** Longer than a run, but shorter than the difference between the clocks, so a server that goes by its own clock ends sessions too early. */
+const EXPIRY_SECONDS = 900;
 
 export type RunClientOptions = Readonly<{
   /** Virtual time of the phase with faults. */
@@ -153,19 +154,11 @@ export class RunClients {
     if (this.#random.chance(LATECOMERS_PART)) this.#addLatecomers();
   }
 
-  /**
-   * Longer than a run, but shorter than the difference between the clocks. A server that takes over with its
-   * own clock, as in the first release, ends sessions too early.
-   */
-  get #expirySeconds(): number {
-    return this.#deps.plan.older?.release === 1 ? FOR_EVER : 900;
-  }
-
   /** Uses durable sessions, with few messages in flight. */
   #addMqtt5(): void {
     const client = (clientId: string): SimClientDeps => ({
       ...this.#client(clientId, false),
-      mqtt5: { receiveMax: 1 + this.#random.below(6), expirySeconds: this.#expirySeconds },
+      mqtt5: { receiveMax: 1 + this.#random.below(6), expirySeconds: EXPIRY_SECONDS },
     });
     this.publishers.push(
       new SimPublisher(client(PUBLISHER_5), this.traffic, FASTEST_MS * 20 ** this.#random.unit()),
@@ -183,10 +176,9 @@ export class RunClients {
   }
 
   #addQueues(random: SimRandom): void {
-    const mayMissQueues = !knowsQueuesAndWitness(this.#deps.plan.older);
     const { queues, publisher, readers } = queueClients(random, {
-      client: (clientId, isClean) => ({ ...this.#client(clientId, isClean, random), mayMissQueues }),
-      expirySeconds: this.#expirySeconds,
+      client: (clientId, isClean) => this.#client(clientId, isClean, random),
+      expirySeconds: EXPIRY_SECONDS,
       traffic: this.traffic,
       queued: this.#ownTraffic(),
       read: this.#deps.onRead,
@@ -202,7 +194,7 @@ export class RunClients {
       ...{ pair, random, onRead },
       client: (clientId, isClean) => ({
         ...this.#client(clientId, isClean, random),
-        mqtt5: random.chance(0.7) ? { receiveMax: 3, expirySeconds: this.#expirySeconds } : null,
+        mqtt5: random.chance(0.7) ? { receiveMax: 3, expirySeconds: EXPIRY_SECONDS } : null,
       }),
       traffic: this.#ownTraffic(),
       onCommand: onQueueCommand,
@@ -216,7 +208,7 @@ export class RunClients {
   #addForwards({ random, isLimited, plans, queues }: ForwardsPlan): Sensor {
     const client = (clientId: string, isClean: boolean): SimClientDeps => ({
       ...this.#client(clientId, isClean, random),
-      mqtt5: random.chance(0.7) ? { receiveMax: 5, expirySeconds: this.#expirySeconds } : null,
+      mqtt5: random.chance(0.7) ? { receiveMax: 5, expirySeconds: EXPIRY_SECONDS } : null,
     });
     const traffic = this.#ownTraffic();
     const sensor = new Sensor(client('sensor', random.chance(0.2)), traffic, isLimited);
@@ -255,18 +247,10 @@ export class RunClients {
   }
 
   #createJms({ random, hasPrograms, mixRandom, xaRandom }: JmsPlan): JmsClients {
-    const { pair, plan, trace, options, onJmsDelivery, onViolation } = this.#deps;
+    const { pair, trace, options, onJmsDelivery, onViolation } = this.#deps;
     return new JmsClients({
-      ...{
-        pair,
-        random,
-        hasPrograms,
-        mixRandom,
-        xaRandom,
-        older: knowsAmqpAndOperators(plan.older) ? null : (plan.older?.server ?? null),
-      },
+      ...{ pair, hasPrograms, mixRandom, xaRandom },
       client: (clientId, own = random) => this.#client(clientId, false, own),
-      report: (text) => trace.addToStory(text),
       events: {
         note: (text) => {
           trace.addToHash(text);
@@ -285,7 +269,6 @@ export class RunClients {
     return new OrderClients(plan.orders, {
       ...{ pair, onOrder, events: jms.log.events },
       client: (clientId) => this.#client(clientId, false, plan.jms?.random),
-      mayBeServed: () => jms.isUpgraded,
     });
   }
 

@@ -6,19 +6,10 @@ import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards
 import { drawJmsPlan, type JmsPlan } from '../jms/jms-clients.ts';
 import { drawOrderPlan, type OrderChoices, type OrderPlan } from '../orders/order-plan.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
-import {
-  firstRelease,
-  secondRelease,
-  thirdRelease,
-  fourthRelease,
-  fifthRelease,
-  seventhRelease,
-  sixthRelease,
-  CURRENT_RELEASE,
-  type SimRelease,
-} from '../pair/sim-release.ts';
+import { CURRENT_RELEASE, PREVIOUS_RELEASE, type SimRelease } from '../pair/sim-release.ts';
 import { drawSettings, type SimSettings } from '../pair/sim-settings.ts';
 import { SimRandom } from '../time/sim-random.ts';
+import { drawUpgrade, type UpgradePlan } from './upgrade.ts';
 
 /** Fraction of runs that have declared queues. */
 const QUEUES_PART = 0.2;
@@ -26,16 +17,16 @@ const QUEUES_PART = 0.2;
 /** Fraction of runs in which an operator creates, changes, purges and deletes a queue. */
 const OPERATOR_PART = 0.15;
 
-/** Fraction of runs with JMS programs. It is higher beside an earlier release with AMQP, because few runs have that. */
-const JMS_PART = { usual: 0.2, mixed: 0.6 };
+/** Fraction of runs with JMS programs. */
+const JMS_PART = 0.2;
 
 /** Fraction of the runs with JMS programs that also have consumer-mix.ts. */
 const CONSUMER_MIX_PART = 0.5;
 /** The same for programs with XA. */
 const XA_PART = 0.6;
 
-/** Fraction of runs in which one server has an earlier release. */
-const MIXED_PART = 0.1;
+/** Fraction of runs that begin with one server of the last release. */
+const MIXED_PART = 0.2;
 
 /** Fraction of runs with a witness. */
 const WITNESS_PART = 0.25;
@@ -57,21 +48,21 @@ export type RunChoices = Readonly<{
   hasHalt: boolean | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
-  /** True to add an operator who manages a queue; null to let the seed decide. Beside a release before 0.4.0, there is none. */
+  /** True to add an operator who manages a queue; null to let the seed decide. */
   hasOperator: boolean | null;
-  /** True to add JMS programs; null to let the seed decide. Beside a release before 0.3.0, there are none. */
+  /** True to add JMS programs; null to let the seed decide. */
   hasJms: boolean | null;
-  /** True to add browsers, selectors and direct delivery to the JMS programs; null to let the seed decide. Not beside an earlier release. */
+  /** True to add browsers, selectors and direct delivery to the JMS programs; null to let the seed decide. */
   hasConsumerMix: boolean | null;
   /** True to add XA to the JMS programs; null to let the seed decide. */
   hasXa: boolean | null;
   /** The failing programs; null to add them if the run has JMS programs, or if one of `faults` needs them. */
   orders: Partial<OrderChoices> | 'none' | null;
-  /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
+  /** Null to let the seed decide. */
   forwards: ForwardChoice | null;
-  /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
+  /** The server that begins with the last release; null to let the seed decide. The seed also decides how it is upgraded. */
   older: ServerName | null;
-  /** Where the lock is; null to let the faults or the seed decide. Releases before 0.3.0 know only the share. */
+  /** Where the lock is; null to let the faults or the seed decide. */
   lock: LockKind | null;
 }>;
 
@@ -91,16 +82,13 @@ export const BY_SEED: RunChoices = {
   lock: null,
 };
 
-/** The server with an earlier release, and its number: 7 is 0.7.0. */
-type OlderServer = Readonly<{ server: ServerName; release: keyof typeof RELEASES }>;
-
 export type LastingPlan = Readonly<{ name: LastingName; random: SimRandom }>;
 
 export type RunPlan = Readonly<{
   settings: SimSettings;
   lock: LockKind;
   /** Null if both servers have the current release. */
-  older: OlderServer | null;
+  upgrade: UpgradePlan | null;
   releases: Readonly<Record<ServerName, SimRelease>>;
   /** The random numbers for the clients of declared queues; null if the run has no such queues. */
   queueRandom: SimRandom | null;
@@ -124,55 +112,35 @@ export type RunPlan = Readonly<{
 export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices): RunPlan {
   const settings = drawSettings(random);
   const lock = drawLock(seed, choices);
-  const drawn = drawOlder(seed, choices.older);
-  const older = lock === 'share' || knowsQueuesAndWitness(drawn) ? drawn : null;
-  const queueRandom = drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues);
-  const operatorRandom = knowsAmqpAndOperators(older)
-    ? drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator)
-    : null;
-  const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards, older !== null) : null;
+  const upgrade = drawMixed(seed, choices.older);
+  const byDefault = choices.faults === null ? null : false;
   return {
     settings,
     lock,
-    older,
-    releases: releasesWith(older),
-    queueRandom,
-    operatorRandom,
-    forwards,
-    ...drawPrograms(seed, older, choices),
+    upgrade,
+    releases: releasesWith(upgrade),
+    queueRandom: drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues),
+    operatorRandom: drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator),
+    forwards: drawForwards(seed, choices.forwards),
+    ...drawPrograms(seed, choices),
     lasting: drawLasting(seed, lock, choices),
-    rotRandom:
-      older === null
-        ? drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? (choices.faults === null ? null : false))
-        : null,
-    haltRandom:
-      older === null
-        ? drawPart(seed + 0x4a17, HALT_PART, choices.hasHalt ?? (choices.faults === null ? null : false))
-        : null,
+    rotRandom: drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? byDefault),
+    haltRandom: drawPart(seed + 0x4a17, HALT_PART, choices.hasHalt ?? byDefault),
   };
 }
 
-function drawPrograms(
-  seed: number,
-  older: OlderServer | null,
-  choices: RunChoices,
-): Pick<RunPlan, 'jms' | 'orders'> {
+function drawPrograms(seed: number, choices: RunChoices): Pick<RunPlan, 'jms' | 'orders'> {
   const random = new SimRandom(seed + 0xa3c9);
-  const staysMixed = older !== null && knowsAmqpAndOperators(older);
-  const isDrawn = random.chance(staysMixed ? JMS_PART.mixed : JMS_PART.usual);
+  const isDrawn = random.chance(JMS_PART);
   const hasJms = choices.hasJms ?? isDrawn;
   const orders = choices.orders ?? (hasJms || choices.faults?.some(needsOrders) === true ? {} : 'none');
-  if (!knowsQueuesAndWitness(older) || (!hasJms && orders === 'none')) return { jms: null, orders: null };
+  if (!hasJms && orders === 'none') return { jms: null, orders: null };
   return {
     jms: drawJmsPlan(random, hasJms, {
-      mixRandom:
-        older === null && hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
+      mixRandom: hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
       xaRandom: hasJms ? drawPart(seed + 0x7a, XA_PART, choices.hasXa) : null,
     }),
-    orders:
-      orders === 'none'
-        ? null
-        : drawOrderPlan(random, older?.release === 4 ? { ...orders, hasBackoff: false } : orders),
+    orders: orders === 'none' ? null : drawOrderPlan(random, orders),
   };
 }
 
@@ -187,42 +155,25 @@ function drawLasting(seed: number, lock: LockKind, { lasting, faults }: RunChoic
   return name === undefined ? null : { name, random };
 }
 
-const RELEASES = {
-  1: firstRelease,
-  2: secondRelease,
-  3: thirdRelease,
-  4: fourthRelease,
-  5: fifthRelease,
-  6: sixthRelease,
-  7: seventhRelease,
-} as const;
-
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
-function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
+function drawMixed(seed: number, given: ServerName | null): UpgradePlan | null {
   const random = new SimRandom(seed + 0x5eed);
-  const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, release: random.oneOf([1, 2, 3, 4, 5, 6, 7]) };
+  const older = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
+  return older === null ? null : drawUpgrade(older, random);
 }
 
-export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
-  older === null || older.release >= 3;
-
-export const knowsAmqpAndOperators = (older: OlderServer | null): boolean =>
-  older === null || older.release >= 4;
-
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
-function drawLock(seed: number, { lock, faults, lasting, older }: RunChoices): LockKind {
+function drawLock(seed: number, { lock, faults, lasting }: RunChoices): LockKind {
   const needed = new Set(faults?.flatMap((name) => lockNeededBy(name) ?? []));
   const name = LASTING_NAMES.find((one) => one === lasting);
   const given = lock ?? (name && lastingFault(name).only) ?? (needed.size === 1 ? [...needed][0] : undefined);
   if (given !== undefined) return given;
-  if (!knowsQueuesAndWitness(drawOlder(seed, older))) return 'share';
-  return new SimRandom(seed + 0x717e55).chance(WITNESS_PART / (1 - MIXED_PART)) ? 'witness' : 'share';
+  return new SimRandom(seed + 0x717e55).chance(WITNESS_PART) ? 'witness' : 'share';
 }
 
-function releasesWith(older: OlderServer | null): Readonly<Record<ServerName, SimRelease>> {
+function releasesWith(upgrade: UpgradePlan | null): Readonly<Record<ServerName, SimRelease>> {
   const releases = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
-  if (older !== null) releases[older.server] = RELEASES[older.release]();
+  if (upgrade !== null) releases[upgrade.older] = PREVIOUS_RELEASE;
   return releases;
 }
 

@@ -3,7 +3,7 @@
  * A lasting fault may follow. Then the faults stop, and the pair must recover and empty its queues within a time
  * limit. The same seed gives exactly the same run.
  */
-import { SERVERS, LATEST_FEATURE } from '../../../base/index.ts';
+import { SERVERS } from '../../../base/index.ts';
 import { allCheckers } from '../checkers/index.ts';
 import { mixedQueues } from '../jms/consumer-mix.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
@@ -23,7 +23,8 @@ import { LIVENESS_MS, Recovery } from './recovery.ts';
 import { runRotPhase } from './rot-phase.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';
 import { RunMonitor } from './run-monitor.ts';
-import { BY_SEED, drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
+import { BY_SEED, drawRunPlan, type RunChoices, type RunPlan } from './run-plan.ts';
+import { SimUpgrade } from './upgrade.ts';
 
 /** The faults after which a forward may drop messages to free space. */
 const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksRunOut'];
@@ -109,6 +110,7 @@ class Simulation {
   readonly #clients: RunClients;
   readonly #faultInjector: FaultInjector;
   readonly #lasting: LastingPhase | null;
+  readonly #upgrade: SimUpgrade | null;
   #lastSteps = '';
 
   constructor(seed: number, options: SimulateOptions) {
@@ -116,7 +118,7 @@ class Simulation {
     this.#options = options;
     this.#random = new SimRandom(seed);
     this.#plan = drawRunPlan(seed, this.#random, options);
-    const { settings, lock, older, releases, queueRandom, forwards, jms, orders, lasting } = this.#plan;
+    const { settings, lock, upgrade, releases, queueRandom, forwards, jms, orders, lasting } = this.#plan;
     this.#monitor = new RunMonitor(() => this.#pair.clock, options.isVerbose, options.onlyPromise);
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
@@ -167,13 +169,15 @@ class Simulation {
       onOrder: (event) => this.#monitor.check((checker) => checker.onOrder?.(event)),
       onViolation: (promise, what) => this.#monitor.reportViolation(promise, what),
     });
+    this.#upgrade =
+      upgrade && new SimUpgrade(this.#pair, upgrade, (text) => this.#monitor.trace.addToStory(text));
     this.#recovery = new Recovery(this.#pair, this.#clients, this.#monitor);
     this.#monitor.checkers = allCheckers({
       pair: this.#pair,
       traffic: this.#clients.traffic,
       willClients: this.#clients.willClients,
-      // No server declares a queue beside a release before 0.3.0.
-      queues: knowsQueuesAndWitness(older) ? this.#clients.queues : [],
+      queues: this.#clients.queues,
+      upgrade: this.#upgrade,
       managedQueue: this.#clients.operator?.log ?? null,
       forwards: this.#clients.forwards,
       jms: this.#clients.jms?.log ?? null,
@@ -205,7 +209,7 @@ class Simulation {
     this.#lasting =
       lasting &&
       new LastingPhase({
-        ...{ ...lasting, world, clients: this.#clients, hasOlderRelease: older !== null },
+        ...{ ...lasting, world, clients: this.#clients },
         run: (ms) => this.#monitor.run(ms),
         onSample: (sample) => this.#monitor.check((checker) => checker.onLastingSample?.(sample)),
         report: (text) => this.#monitor.trace.addToStory(text),
@@ -225,15 +229,13 @@ class Simulation {
 
   async #runPhases(): Promise<RunResult> {
     const pair = this.#pair;
-    const { settings, lock, older, orders } = this.#plan;
+    const { settings, lock, orders } = this.#plan;
     const endScenario = this.#options.scenario(pair, new SimRandom(this.#seed));
     for (const name of SERVERS) pair.machines[name].start();
     for (const client of this.#clients.initial) client.start();
     for (const { consumer, afterMs } of this.#clients.latecomers)
       pair.clock.after(afterMs, () => consumer.start());
     this.#monitor.trace.addToStory(`settings: ${JSON.stringify(settings)}`);
-    if (older !== null)
-      this.#monitor.trace.addToStory(`the ${older.server} has release 0.${older.release}.0`);
     if (lock === 'witness') this.#monitor.trace.addToStory('the pair has a witness');
     if (orders !== null)
       this.#monitor.trace.addToStory(
@@ -241,11 +243,7 @@ class Simulation {
       );
     this.#faultInjector.start();
     this.#clients.operator?.start(this.#options.safetyMs / 2);
-    this.#clients.jms?.scheduleUpgrade(this.#options.safetyMs / 2);
-    if (older === null)
-      this.#upgradeFormatAfter(
-        new SimRandom(this.#seed + 0xf6).oneOf([0, 0, 0.3, 100]) * this.#options.safetyMs,
-      );
+    this.#upgrade?.start(this.#options.safetyMs);
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
     const endChanges =
@@ -256,6 +254,7 @@ class Simulation {
 
     this.#monitor.trace.addToStory('the faults end');
     this.#faultInjector.stop();
+    this.#upgrade?.stop();
     endScenario();
     this.#clients.operator?.stop();
     this.#clients.orders?.finish();
@@ -299,16 +298,6 @@ class Simulation {
     return healedMs;
   }
 
-  /** As an operator would, at any moment in which both servers are connected. */
-  #upgradeFormatAfter(ms: number): void {
-    this.#pair.clock.after(ms, () => {
-      const formats = this.#pair.active?.replication.formats;
-      if (formats?.has(LATEST_FEATURE) === true) return;
-      if (formats?.has('amqp') === true) void formats.raise(LATEST_FEATURE);
-      this.#upgradeFormatAfter(1_000);
-    });
-  }
-
   async #runLasting(phase: LastingPhase): Promise<void> {
     this.#clients.largeBytesLeft = LARGE_BYTES.lasting;
     await this.#recovery.wait('before the lasting fault', () => phase.isSettled());
@@ -317,6 +306,7 @@ class Simulation {
   }
 
   #noticeStep(): void {
+    this.#upgrade?.onTransition();
     const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' ');
     if (steps === this.#lastSteps) return;
     this.#lastSteps = steps;

@@ -39,10 +39,7 @@ export async function simulateShape(
   try {
     pair.primary.start();
     pair.secondary.start();
-    await run.until(
-      'the pair serves clients',
-      () => pair.primary.port.isOpen && pair.active?.replication.formats.mayPropose('submit') === true,
-    );
+    await run.until('the pair serves clients', () => pair.primary.port.isOpen && pair.active !== null);
     await WORKLOADS[workload](run);
     const standby = pair.secondary.server?.broker;
     await run.until(

@@ -33,8 +33,6 @@ import { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-s
 /** A client whose queue has everything that was published. */
 const WATCHER = 'watcher';
 
-const ALL_FORMATS = { has: () => true, whyNotRaise: () => null, raise: async () => null };
-
 export type MemoryPairDeps = Readonly<{
   clock: SimClock;
   name?: string;
@@ -261,12 +259,8 @@ export class MemoryPair {
       plugins: [
         ({ propose }) =>
           (late.declarer = new QueueDeclarer({
-            ...{ broker, clock, propose },
+            ...{ broker, propose },
             queues: () => forwardQueues(forwards()),
-            log: { write: (line) => void this.lines.push(line) },
-            formats: ALL_FORMATS,
-            neededFeature: () => null,
-            onReleased: () => undefined,
             onDeclared: () => late.forwards?.declared(),
           })),
         (context) => (late.drops = new DropTotals({ ...context, metadata: notesFor(context) })),
@@ -289,7 +283,6 @@ export class MemoryPair {
               claimAt: (seq) => this.#claims.findLast(({ firstSeq }) => firstSeq <= seq)?.id ?? '',
               epochs: () => ({ current: this.epoch, forced: this.forced }),
               ensureQueue: () => false,
-              formats: { ...ALL_FORMATS, has: () => context.mayPropose('configureQueue') },
               disk: () => null,
               intake: new ForwardIntake(context, notesFor(context)),
               amqp: defaultAmqp,

@@ -1,5 +1,5 @@
 /** Forwards that take their messages from a queue. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { fromDeadLetter, type Op } from '../../../../src/core/broker/index.ts';
 import { comparePositions, type ForwardPosition } from '../../../../src/features/forwards/core/index.ts';
 import type { BatchDestination } from '../../../../src/features/forwards/ports.ts';
@@ -275,18 +275,4 @@ test('the closed port of a standby does not hide why the active server refuses',
   await clock.run(500);
   expect(pair.admin.list()).toMatchObject([{ state: 'stopped', why: refusal.why }]);
   expect(await pair.admin.testConnection('far')).toEqual(refusal);
-});
-
-test('before format 5, a forward stores no references, which an earlier release could send as messages', async () => {
-  const { pair, far, send, run, queued, status } = await site();
-  const mayPropose = vi
-    .spyOn(pair.forwards.context, 'mayPropose')
-    .mockImplementation((type) => type !== 'configureQueue');
-  send(orders(3));
-  await run(5_000);
-  expect([far.rows, queued()]).toEqual([[], orders(3)]);
-  expect(status()).toMatchObject({ state: 'waits', why: expect.stringContaining('format of release 0.5.0') });
-  mayPropose.mockRestore();
-  await run(5_000);
-  expect(far.rows).toEqual(orders(3));
 });

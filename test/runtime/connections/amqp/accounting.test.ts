@@ -14,6 +14,7 @@ const REJECTED = { type: 'rejected', error: null } as const;
 
 async function monitored(mqtt: Partial<typeof defaultMqtt> = {}) {
   const pair = await AmqpPair.start({ mqtt: { ...defaultMqtt, ...mqtt } });
+  pair.server.setDurableSubscriptions({ whenFull: 'dropOldest' });
   const { broker, drops, metadata } = pair.server;
   const events: string[] = [];
   const monitor = new DropMonitor({

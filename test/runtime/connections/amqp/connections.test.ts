@@ -1,16 +1,13 @@
 /** AMQP connections through switchovers, silence and upgrades. The traps and faults are those of other brokers. */
 import { expect, test } from 'vitest';
-import { formatsOf } from '../../../../src/core/pair/index.ts';
 import { amqp, amqpSource } from '../../../../src/core/amqp/index.ts';
-import { adviceFor } from '../../../../src/core/verdict/index.ts';
 import { profileOptions, type Profile } from '../../../../src/profile/index.ts';
 import { partingFor } from '../../../../src/runtime/connections/amqp/parting.ts';
 import { serverOpen } from '../../../../src/runtime/connections/amqp/server-open.ts';
 import { peerReference } from '../../../../src/server/clients/peer-reference.ts';
 import { defaultsOf } from '../../../../src/verify/simulator/pair/sim-pair.ts';
-import { CURRENT_RELEASE, thirdRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
-import { LONG_MS, TestPair } from '../../../support/memory/test-pair.ts';
+import { LONG_MS } from '../../../support/memory/test-pair.ts';
 
 test.each<[string, (pair: AmqpPair) => unknown]>([
   ['a switchover', (pair) => pair.takeOver('switchover')],
@@ -168,44 +165,10 @@ test('a client that never opens, or has too long an ID, is refused with the reas
   );
 });
 
-test('with a server of 0.3.0, MQTT is served and AMQP waits until that server is upgraded (Formats)', async () => {
-  const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: thirdRelease() } });
-  const mqtt = await pair.client().connect();
-  expect(await mqtt.hasAck(mqtt.publish('x'), LONG_MS)).toBe(true);
-  const early = pair.dial();
-  early.open();
-  expect([await early.answers(), early.isEnded, pair.states]).toEqual([[], true, 'ACTIVE/PASSIVE']);
-  const primary = {
-    server: 'primary',
-    state: 'ACTIVE',
-    amqpWaits: pair.server.amqp.whyNot ?? undefined,
-  } as const;
-  const { problems } = adviceFor({
-    primary,
-    secondary: null,
-    verdict: { word: 'PROTECTED', todo: '' },
-    now: 0,
-  });
-  expect(problems).toEqual([
-    expect.stringMatching(
-      /^AMQP clients are not served yet by the primary: the other server has release .* Upgrade it\.$/,
-    ),
-  ]);
-  pair.secondary.crash();
-  pair.secondary.install(CURRENT_RELEASE);
-  pair.secondary.start();
-  await pair.until(() => pair.server.amqp.whyNot === null, LONG_MS);
-  await pair.fill('queue://q', '1');
-  expect(pair.lengthOf('q')).toBe(1);
-});
-
-test('a new server with an AMQP listener serves it alone, and a pair without one keeps its format', async () => {
+test('a new server with an AMQP listener serves it alone', async () => {
   const alone = new AmqpPair();
   alone.primary.start({ newPair: true });
   await alone.until(() => alone.primary.port.isOpen, LONG_MS);
   await alone.fill('queue://q', '1');
-  expect([alone.lengthOf('q'), alone.server.replication.formats.current]).toEqual([1, formatsOf('amqp')]);
-  const without = await TestPair.startProtected();
-  await without.run(1_000);
-  expect(without.primary.server?.replication.formats.current).toMatchObject({ journal: 1, store: 1 });
+  expect(alone.lengthOf('q')).toBe(1);
 });

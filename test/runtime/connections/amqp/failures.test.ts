@@ -108,7 +108,6 @@ test('a commit with a wrong address will always be refused, so its message becom
 
 test('after a batch has failed, its messages are tried alone before any of them waits', async () => {
   const pair = await AmqpPair.start();
-  await Promise.all([pair.server.replication.formats.raise('deliveryBounds'), pair.run(3_000)]);
   await pair.commit(
     queue('in', 9, 20, { redelivery: { immediate: 1, delayMs: 60_000, multiplier: 1, delayMaxMs: 60_000 } }),
   );

@@ -1,4 +1,5 @@
 /** Addresses and selectors mean what was typed, or the client or the operator is told. */
+import { subscriptionQueue } from '../../../../src/runtime/queues/client-queues.ts';
 import { expect, test } from 'vitest';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../../src/core/broker/index.ts';
 import { AUTO_QUEUE_DEFAULTS } from '../../../../src/runtime/queues/index.ts';
@@ -97,12 +98,10 @@ test('a durable subscription keeps the meaning of the format in which it began, 
   const client = await pair.connect({ containerId: 'c' });
   const subscribe = async (name: string, text: string): Promise<void> =>
     client.detach(await client.receiver('topic://t', selecting(text), { name }), false);
-  await subscribe('old', 'NOT (code = 7)');
-  await subscribe('even', 'n % 2 = 0');
-  expect(client.last('detach').error?.description).toContain('format 5');
+  const shared = { filter: 't', isGlobal: false, isNoLocal: false, isShared: false };
+  const old = { owner: { container: 'c', user: null }, name: 'old', selector: 'NOT (code = 7)', ...shared };
+  await pair.commit({ type: 'defineQueue', ...subscriptionQueue(old, false) });
   await client.consume('topic://t', { filters: selectorFilter('NOT (code = 7) AND n % 2 = 0') });
-  void pair.server.replication.formats.raise('inheritedSettings');
-  await pair.until(() => pair.server.replication.formats.current.journal === 5, 10_000);
   for (const name of ['old', 'new']) await subscribe(name, 'NOT (code = 7)');
   await subscribe('even', 'n % 2 = 0');
   await pair.fill(

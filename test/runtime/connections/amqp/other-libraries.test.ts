@@ -60,7 +60,7 @@ test('a transaction fails if a link that is about to end discards one of its mes
 });
 
 test('a message that a library can not read becomes a dead letter, so that the next ones arrive', async () => {
-  const pair = await AmqpPair.start();
+  const pair = await AmqpPair.startWithoutBackoff();
   await pair.fill('q', 'unreadable', 'next');
   const client = await pair.connect(NOT_JMS);
   client.onMessage = ({ handle, message }) =>

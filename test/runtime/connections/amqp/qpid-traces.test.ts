@@ -128,7 +128,7 @@ describe('T3: acknowledge', () => {
   test.each([1, 1000])(
     'a message whose listener throws returns marked, and is a dead letter after 20 times (prefetch %i)',
     async (credit) => {
-      const pair = await AmqpPair.start();
+      const pair = await AmqpPair.startWithoutBackoff();
       await pair.fill('queue://q', 'bad');
       const client = await pair.connect();
       const link = await client.receiver('queue://q');

@@ -41,7 +41,7 @@ test.each([
 });
 
 test('a close of NMS marks all messages, and fails the oldest only if the consumer has settled none', async () => {
-  const pair = await AmqpPair.start();
+  const pair = await AmqpPair.startWithoutBackoff();
   await pair.fill('q', 'done', 'bad', 'prefetched');
   const client = await pair.connect(NMS);
   for (const handle of [0, 1, 2, 3]) {

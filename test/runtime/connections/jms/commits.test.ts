@@ -135,7 +135,6 @@ const CONNECT: Record<ProtocolName, (pair: AmqpPair, until: Until, from?: string
 
 async function start(protocol: ProtocolName) {
   const pair = await AmqpPair.start();
-  void pair.server.replication.formats.raise('deliveryBounds', false);
   for (const queue of ['in', 'out']) await pair.fill(queue);
   expect(await pair.until(() => pair.server.broker.groupDispatch.tracking.fromSeq !== null, 5_000)).toBe(
     true,

@@ -238,7 +238,6 @@ test('a range from before a failover takes no new message, even if its number of
 
 test("the client's own retries have no backoff, and later ones keep the order for a single consumer", async () => {
   const pair = await AmqpPair.start();
-  await Promise.all([pair.server.replication.formats.raise('deliveryBounds'), pair.run(3_000)]);
   const redelivery = { immediate: 3, delayMs: 5_000, multiplier: 1, delayMaxMs: 5_000 };
   await pair.commit({ type: 'defineQueue', origin: 'operator', ...plainQueue('q'), terms: { redelivery } });
   await pair.fill('q', 'a', 'b');

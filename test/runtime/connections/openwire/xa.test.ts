@@ -8,7 +8,6 @@ import { LIMITS } from '../../../../src/base/index.ts';
 import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
 import { sharedQueue } from '../../../../src/server/api/declared-queues.ts';
-import { CURRENT_RELEASE, seventhRelease } from '../../../../src/verify/simulator/pair/sim-release.ts';
 import { XaClient, xidOf } from '../../../support/clients/xa-client.ts';
 import { AmqpPair, type AmqpPairOptions } from '../../../support/memory/amqp-pair.ts';
 import { guarded } from '../amqp/guarded-pair.ts';
@@ -16,19 +15,13 @@ import { addSmallQueue, deadLetterReasons, stallOf } from '../jms/small-queue.ts
 
 const [X, Y] = [xidOf('x'), xidOf('y')];
 const REPLY = [['replies', 'reply']] as const;
-const [RB, COMMFAIL, NO_FORMAT, TIMEOUT, HEURRB, HEURCOM, NOTA, PROTO, RMFAIL, DUPID] = [
-  100, 101, 104, 106, 6, 7, -4, -6, -7, -8,
+const [RB, COMMFAIL, TIMEOUT, HEURRB, HEURCOM, NOTA, PROTO, RMFAIL, DUPID] = [
+  100, 101, 106, 6, 7, -4, -6, -7, -8,
 ];
-
-async function upgraded(pair: AmqpPair): Promise<AmqpPair> {
-  void pair.server.replication.formats.raise('xa');
-  await pair.run(1_000);
-  return pair;
-}
 
 /** A client that has received the order. */
 async function withOrder(options: AmqpPairOptions = {}) {
-  const pair = await upgraded(await AmqpPair.start(options));
+  const pair = await AmqpPair.start(options);
   await pair.fill('orders', 'order');
   const client = await XaClient.simulated(pair);
   const receives = [...(await client.consume('orders', 1))];
@@ -72,7 +65,7 @@ describe('without faults', () => {
   });
 
   test('a branch without work writes nothing, and one that has only read a topic is prepared', async () => {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     const client = await XaClient.simulated(pair);
     const seq = pair.server.broker.appliedSeq;
     expect([await client.prepare(X, {}), pair.server.broker.appliedSeq]).toEqual(['readOnly', seq]);
@@ -258,7 +251,7 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
   );
 
   test('a sender that begins each branch at once loses only the interrupted one', async () => {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     const client = await XaClient.simulated(pair);
     await client.work(X, { sends: REPLY });
     await interrupt(pair);
@@ -283,7 +276,7 @@ describe.each(['crash', 'switchover', 'cut'] as const)('after a %s', (fault) => 
   });
 
   test('a busy connection that only joins branches makes one fail, and no more', async () => {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     const joiner = await XaClient.simulated(pair);
     await interrupt(pair);
     const first = await XaClient.simulated(pair);
@@ -371,7 +364,7 @@ test('a branch that acknowledges the message of another one is rolled back', asy
 });
 
 test("another user's join does not make the branch theirs", async () => {
-  const pair = await upgraded(await guarded({}));
+  const pair = await guarded({});
   const [ann, bob] = [
     await XaClient.simulated(pair, { userName: 'ann', password: 'ann' }),
     await XaClient.simulated(pair, { userName: 'bob', password: 'bob' }),
@@ -472,7 +465,7 @@ describe('beside queues', () => {
   });
 
   test('later messages of its group wait for a locked message, and the status says so', async () => {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     const client = await XaClient.simulated(pair);
     for (const [text, groupId] of [
       ['a1', 'a'],
@@ -495,7 +488,7 @@ describe('beside queues', () => {
   });
 
   test('a locked message outlasts its consumer and its expiry', async () => {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     await pair.fill('orders', { durable: true, body: 'order', ttl: 5_000 });
     const client = await XaClient.simulated(pair);
     await client.prepare(X, { receives: await client.consume('orders', 1) });
@@ -505,9 +498,7 @@ describe('beside queues', () => {
   });
 
   test('a message that was delivered directly is locked too', async () => {
-    const pair = await upgraded(
-      await AmqpPair.start({ queues: queuesFrom({ orders: { from: [], directDelivery: true } }) }),
-    );
+    const pair = await AmqpPair.start({ queues: queuesFrom({ orders: { from: [], directDelivery: true } }) });
     const [client, producer] = [await XaClient.simulated(pair), await XaClient.simulated(pair)];
     await client.consume('orders', 0);
     producer.send(null, 'orders', 'order', { isPersistent: false });
@@ -537,7 +528,7 @@ describe('beside queues', () => {
 
 describe('a message that the client has not redelivered after a rollback', () => {
   async function withTwo() {
-    const pair = await upgraded(await AmqpPair.start());
+    const pair = await AmqpPair.start();
     await pair.fill('orders', 'first', 'second');
     const client = await XaClient.simulated(pair);
     await client.consume('orders', 2);
@@ -618,7 +609,7 @@ describe("an operator's decision", () => {
 
 test('a user has its own branches, and a recovery user all', async () => {
   for (const xaRecoveryUsers of [[], ['bob']]) {
-    const pair = await upgraded(await guarded({ xaRecoveryUsers }));
+    const pair = await guarded({ xaRecoveryUsers });
     const as = (name: string) => XaClient.simulated(pair, { userName: name, password: name });
     const [ann, bob] = [await as('ann'), await as('bob')];
     await ann.prepare(X, { sends: REPLY });
@@ -627,26 +618,4 @@ test('a user has its own branches, and a recovery user all', async () => {
       xaRecoveryUsers.length === 0 ? [[], RMFAIL, RMFAIL] : [[X], 'ok', 'ok'],
     );
   }
-});
-
-test('beside release 0.7.0, only commits with one phase and one connection work, and the format stays', async () => {
-  const pair = await AmqpPair.start({ releases: { primary: CURRENT_RELEASE, secondary: seventhRelease() } });
-  const [client, other] = [await XaClient.simulated(pair), await XaClient.simulated(pair)];
-  expect([await client.prepare(X, { sends: REPLY }), client.error]).toEqual([
-    NO_FORMAT,
-    expect.stringContaining('lockstep store upgrade'),
-  ]);
-  await client.work(Y, { sends: REPLY });
-  expect([await client.ask(Y, 'commit'), await client.recover(), await client.ask(X, 'rollback')]).toEqual([
-    'ok',
-    [],
-    'ok',
-  ]);
-  for (const one of [client, other]) await one.work(X, { sends: REPLY });
-  expect([await client.ask(X, 'commit'), pair.lengthOf('replies'), pair.states]).toEqual([
-    NO_FORMAT,
-    1,
-    'ACTIVE/PASSIVE',
-  ]);
-  expect(pair.server.replication.formats.has('xa')).toBe(false);
 });

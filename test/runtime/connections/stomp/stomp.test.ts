@@ -125,15 +125,6 @@ test.each([
   },
 );
 
-test('a selector that converts text is not stored in a format that an earlier release reads', async () => {
-  const { client } = await connected();
-  expect(
-    await client.send(
-      frame('SUBSCRIBE|id:1|destination:/topic/t|selector:n > 3|durable:true|auto-delete:false'),
-    ),
-  ).toEqual([expect.stringContaining('store upgrade')]);
-});
-
 test('an UNSUBSCRIBE deletes a durable subscription without repeating its x-queue-name', async () => {
   const { pair, client } = await connected();
   const durable = 'id:1|durable:true|auto-delete:false';

@@ -223,8 +223,6 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
   #space(): number | ForwardFailure {
     const { context, queue: name } = this.#deps;
     const found = context.broker.queues.get(name);
-    if (!context.mayPropose('submit'))
-      return waitFailure("the pair can't store AMQP messages yet", 'Start both servers with this release');
     if (found === null) return obstacleFailure('unknown', name);
     if (context.isDiskFull()) return obstacleFailure('diskFull', name);
     const space = this.#fetchSpace.get();

@@ -1,0 +1,1 @@
+export { inferOwnSettings } from './own-settings.ts';
