@@ -15,6 +15,7 @@ type Schema = Readonly<{
   enum?: readonly unknown[];
   format?: string;
   description?: string;
+  deprecated?: boolean;
   properties?: Readonly<Record<string, Schema>>;
   required?: readonly string[];
   items?: Schema;
@@ -23,6 +24,7 @@ type Schema = Readonly<{
   oneOf?: readonly Schema[];
 }>;
 
+const isShown = ({ deprecated }: Schema): boolean => deprecated !== true;
 const schemaOf = (schema: Parameters<typeof jsonSchema>[0]): Schema => jsonSchema(schema);
 const refusal = schemaOf(refusalSchema);
 /** An object without comments is printed on one line, up to this length. */
@@ -88,7 +90,11 @@ function typeText(schema: Schema, place: Place): string {
   const { type, format, items, additionalProperties } = schema;
   const choices = schema.anyOf ?? schema.oneOf;
   if (JSON.stringify(schema) === JSON.stringify(refusal)) return 'refusal';
-  if (choices !== undefined) return choices.map((one) => typeText(one, place)).join(' | ');
+  if (choices !== undefined)
+    return choices
+      .filter(isShown)
+      .map((one) => typeText(one, place))
+      .join(' | ');
   if (schema.const !== undefined) return JSON.stringify(schema.const);
   if (schema.enum !== undefined) return schema.enum.map((one) => JSON.stringify(one)).join(' | ');
   if (items !== undefined) return `[${typeText(items, { ...place, path: [...place.path, '[]'] })}]`;
@@ -110,12 +116,14 @@ function objectText(schema: Schema, place: Place): string {
 
 /** Prints one line per field, followed by its meaning. */
 function fieldsText({ properties = {}, required = [] }: Schema, place: Place): string {
-  const fields = Object.entries(properties).map(([name, field]) => {
-    const [first = '', ...rest] = typeText(field, { ...place, path: [...place.path, name] }).split('\n');
-    const meaning = field.description ?? field.anyOf?.[0]?.description;
-    const remark = meaning === undefined ? '' : `   # ${meaning}`;
-    return [`${name}${required.includes(name) ? '' : '?'}: ${first}${remark}`, ...rest].join('\n');
-  });
+  const fields = Object.entries(properties)
+    .filter(([, field]) => isShown(field))
+    .map(([name, field]) => {
+      const [first = '', ...rest] = typeText(field, { ...place, path: [...place.path, name] }).split('\n');
+      const meaning = field.description ?? field.anyOf?.[0]?.description;
+      const remark = meaning === undefined ? '' : `   # ${meaning}`;
+      return [`${name}${required.includes(name) ? '' : '?'}: ${first}${remark}`, ...rest].join('\n');
+    });
   const line = `{ ${fields.join(', ')} }`;
   if (line.length <= LINE_MAX && !/[\n#]/.test(line)) return line;
   return ['{', ...fields.flatMap((field) => field.split('\n')).map((each) => `  ${each}`), '}'].join('\n');

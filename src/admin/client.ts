@@ -21,6 +21,10 @@ export const LIST_MS_MAX = 10_000;
 /** Parsing a longer response would keep the clients of a server waiting. */
 const PARSED_LENGTH_MAX = 128 * 1024;
 
+/** The last release answers this if a command needs a newer format than its store has. */
+const FORMAT_REFUSAL = 'LS_QUEUE_FORMAT';
+const FINISH_UPGRADE = 'finish the upgrade by restarting that server with this release, then try again';
+
 /** Options of a request. */
 type CallOptions = Readonly<{
   timeoutMs?: number;
@@ -167,6 +171,12 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
 
   async #request(spec: AdminRequest, body: unknown, ifOld?: string): Promise<unknown> {
     const { status, result } = await this.#fetch(spec, body);
+    if (Reflect.get(Object(result), 'code') === FORMAT_REFUSAL)
+      return {
+        kind: 'refused',
+        code: 'LS_ADMIN_OLD',
+        why: adminErrors.LS_ADMIN_OLD(this.address, FINISH_UPGRADE),
+      };
     return status < 400 ? result : this.#throwHttpError(status, result, ifOld);
   }
 

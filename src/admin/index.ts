@@ -4,7 +4,8 @@
  */
 export {
   listOf,
-  ignoredOperatorName,
+  deprecated,
+  raiseFormatSchema,
   opIdSchema,
   refusalSchema,
   resultSchema,

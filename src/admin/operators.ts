@@ -6,6 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { permissionsShape } from './authorisation.ts';
 import type { Principal } from './roles.ts';
+import { raiseFormatSchema as raiseFormat } from './schemas.ts';
 
 /** Marks tokens, so that people recognise one that has leaked. */
 const TOKEN_PREFIX = 'lst_';
@@ -20,10 +21,6 @@ const name = z
   .string()
   .regex(/^[A-Za-z0-9][\w.@-]{0,63}$/)
   .describe('Up to 64 letters, digits, dots, dashes, _ and @.');
-const raiseFormat = z
-  .boolean()
-  .optional()
-  .describe('True: the pair may start to use the format of the stores that grants need, which is permanent.');
 /** A password that the server still has to hash. */
 export const plainPassword = z
   .string()

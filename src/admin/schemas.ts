@@ -28,8 +28,9 @@ export const errorSchema = z.object({
   why: z.string(),
 });
 
-/** Programs for older releases send this. */
-export const ignoredOperatorName = z
-  .string()
-  .optional()
-  .describe('Ignored: the logs and the event log show the operator who has logged in.');
+/** Marks what the manual of the last release shows, and has lost its purpose. It still works, but the manual leaves it out. */
+export const deprecated = <Schema extends z.ZodType>(schema: Schema): Schema =>
+  schema.meta({ deprecated: true });
+
+/** Has no effect here. The web console passes it on to an active server of the last release. */
+export const raiseFormatSchema = deprecated(z.boolean().optional());

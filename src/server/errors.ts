@@ -1,7 +1,7 @@
 /** Defines the errors of a server's endpoints and resources. */
-import { CodedError, releasesOf, type ServerName, type Feature } from '../base/index.ts';
+import { CodedError, type ServerName } from '../base/index.ts';
 import type { StateName } from '../core/pair/index.ts';
-import { formatWarning, unknownQueueText } from '../core/verdict/index.ts';
+import { unknownQueueText } from '../core/verdict/index.ts';
 
 export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
@@ -86,10 +86,6 @@ export const queueApiErrors = {
   LS_QUEUE_SUBSCRIPTION: (why: string) => `the subscription was not created: ${why}`,
   LS_QUEUE_LIMIT: (count: number) =>
     `the pair already has ${count} queues, which is the limit. Delete one with \`lockstep queue delete\``,
-  LS_QUEUE_FORMAT: (feature: Feature) =>
-    `${formatWarning(feature)} To agree, send the request again with raiseFormat: true`,
-  LS_QUEUE_RELEASES: (feature: Feature, why: string) =>
-    `this command changes the format of the stores, so it needs both servers, with release ${releasesOf(feature).first} or later, but ${why}`,
   LS_QUEUE_NO_MESSAGE: (number: number) =>
     `there is no message ${number}; it may have been processed or deleted. Browse again to see the current numbers`,
   LS_CLIENT_NO_SESSION: (clientId: string) =>
@@ -145,8 +141,6 @@ export const accessApiErrors = {
     `the ${me} is ${state} and can't make this change. Send it to the ${other} if that server is active`,
   LS_ACCESS_UNCONFIRMED: () =>
     'the change may or may not have been made, because this server is no longer active, or is waiting for its disk or the other server. Check the list, and try again if necessary',
-  LS_ACCESS_RELEASES: (why: string) =>
-    `can't store passwords hashed by Mosquitto, because both servers must support this format permanently: ${why}`,
   LS_ACCESS_NO_USER: (name: string) => `there is no user ${name}`,
   LS_ACCESS_USER_THERE: (name: string) =>
     `user ${name} already exists; to change the password, use lockstep user passwd`,

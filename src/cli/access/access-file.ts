@@ -20,7 +20,7 @@ import {
 } from '../../setup/index.ts';
 import { requestAccessChange, type AccessChange } from './active-server.ts';
 import { printRuleWarning } from './rule.ts';
-import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { ignoredYes } from '../ignored-yes.ts';
 import { exitCode } from '../exit-codes.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { serversOf } from './servers.ts';
@@ -37,15 +37,11 @@ export function addAccessCommand(program: Command): void {
   const access = program.command('access').description('add users and rules from a file');
   serverCommand(access, 'add', 'add the users, groups and rules of a file')
     .argument('<file>', 'file in the format of `lockstep import`')
-    .option(...YES_TO_FORMAT)
+    .addOption(ignoredYes())
     .action(addAll);
 }
 
-async function addAll(
-  server: ServerName,
-  file: string,
-  options: TargetOptions & Readonly<{ yes?: boolean }>,
-): Promise<void> {
+async function addAll(server: ServerName, file: string, options: TargetOptions): Promise<void> {
   const content = await readTextFile(file, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
     const why = `can't be read (${errorText(error)})`;
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
@@ -62,9 +58,6 @@ async function addAll(
   checkAccessLimits(file, { users, rules }, there);
   checkMembers(file, { users, rules, members }, there);
   warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile?.access ?? USUAL_NAMES));
-  const raiseFormat =
-    (members.length > 0 || rules.some(needsGroupRules)) &&
-    (await confirmFormat(servers, 'groupRules', options));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
     const report = await requestAccessChange(servers, change, { batch: { id, isLast: count === total } });
     if (report.kind === 'done' && report.warning !== undefined) {
@@ -90,7 +83,7 @@ async function addAll(
   const side = useSideProcess();
   try {
     const isClosed = profile?.access.withoutRules === 'deny';
-    for await (const change of changesIn({ users, rules, members }, raiseFormat, isClosed)) {
+    for await (const change of changesIn({ users, rules, members }, isClosed)) {
       count += 1;
       const isAdded = add(change, count);
       // Without its last rules, a file may deny too little.
@@ -129,7 +122,6 @@ function warnOfUnknownNames(names: readonly string[]): void {
  */
 async function* changesIn(
   { users, rules, members = [] }: AccessFile,
-  raiseFormat: boolean,
   isClosed: boolean,
 ): AsyncGenerator<AccessChange> {
   const pendingHashes: Promise<Credential>[] = [];
@@ -142,12 +134,12 @@ async function* changesIn(
     }
     yield { type: 'addUser', name, credential: await required(pendingHashes.shift(), 'a pending hash') };
   }
-  for (const member of members) yield { type: 'joinGroup', ...member, raiseFormat };
-  // If the pair can't have families or groups yet, no rule must allow what one of them would deny.
+  for (const member of members) yield { type: 'joinGroup', ...member };
+  // The last release may refuse families and groups. No rule must then allow what one of them would deny.
   const ordered = [...rules.filter(needsGroupRules), ...rules.filter((rule) => !needsGroupRules(rule))];
   if (isClosed)
     ordered.sort((one, other) => Number(one.effect === 'allow') - Number(other.effect === 'allow'));
-  for (const rule of ordered) yield { type: 'addRule', rule, ...(needsGroupRules(rule) && { raiseFormat }) };
+  for (const rule of ordered) yield { type: 'addRule', rule };
 }
 
 type Credential = Extract<AccessChange, { type: 'addUser' }>['credential'];

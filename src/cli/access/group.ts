@@ -4,23 +4,20 @@ import { pluralText, type ServerName } from '../../base/index.ts';
 import { groupKey } from '../../core/access/index.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { changeAccess, listAccess } from './active-server.ts';
-import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { ignoredYes } from '../ignored-yes.ts';
 import { ownServerCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
-import { serversOf } from './servers.ts';
 
-type Options = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
+type Options = TargetOptions & Readonly<{ on: ServerName }>;
 type Group = { readonly name: string; readonly users: string[]; rules: number };
 
 export function addGroupCommand(program: Command): void {
   const command = program.command('group').description('manage groups of users, which rules can name');
   ownServerCommand(command, 'add <group> <users...>', 'add local users to a new or existing group')
-    .option(...YES_TO_FORMAT)
+    .addOption(ignoredYes())
     .action(async (group: string, names: readonly string[], options: Options) => {
-      const servers = await serversOf(options.on, options);
-      const raiseFormat = await confirmFormat(servers, 'groupRules', options);
       for (const name of names) {
-        const change = { type: 'joinGroup', name, group, raiseFormat } as const;
+        const change = { type: 'joinGroup', name, group } as const;
         await changeAccess(options.on, options, change, `added ${name} to the group ${group}`);
       }
     });

@@ -8,15 +8,13 @@ import {
   ROLE_MEANINGS,
   ROLES,
   tokenHash,
-  AdminError,
-  adminErrors,
   type OperatorChange,
   type OperatorRole,
   type Permissions,
 } from '../../admin/index.ts';
 import { grantsText, type ServerName, type QueueGrants } from '../../base/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
-import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { ignoredYes } from '../ignored-yes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -24,7 +22,7 @@ import { readNewPassword } from '../terminal/password.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { serversOf } from './servers.ts';
 
-type Target = TargetOptions & Readonly<{ on: ServerName; yes?: boolean }>;
+type Target = TargetOptions & Readonly<{ on: ServerName }>;
 type RoleOptions = Target & QueueGrants & Readonly<{ role?: OperatorRole }>;
 type PersonOptions = RoleOptions & Readonly<{ passwordStdin: boolean; generate: boolean }>;
 type MachineOptions = RoleOptions & Readonly<{ days: number }>;
@@ -45,7 +43,7 @@ export function addOperatorCommand(program: Command): void {
     .option('--password-stdin', 'read the password from standard input', false)
     .option('--generate', 'create and print a random password', false)
     .action(async (name: string, { passwordStdin, generate, ...target }: PersonOptions) => {
-      const permissions = await permissionsIn(target);
+      const permissions = permissionsIn(target);
       const generated = generate ? generatedPassword() : null;
       const password = await passwordRecord(
         generated ?? (await readNewPassword(name, passwordStdin)),
@@ -65,7 +63,7 @@ export function addOperatorCommand(program: Command): void {
   )
     .option('--days <n>', 'number of days until the token expires', days, 365)
     .action(async (name: string, { days: count, ...target }: MachineOptions) => {
-      const permissions = await permissionsIn(target);
+      const permissions = permissionsIn(target);
       const token = newToken();
       const until = Date.now() + count * DAY_MS;
       const change = { type: 'machine', name, ...permissions, tokenHash: tokenHash(token), until } as const;
@@ -114,25 +112,15 @@ const withRole = (command: Command): Command =>
       collect,
     )
     .option('--manage <pattern>', 'let it also move, copy, import and delete them; repeatable', collect)
-    .option(...YES_TO_FORMAT)
+    .addOption(ignoredYes())
     .hook('preAction', () => {
       const { role, read, manage } = command.opts<RoleOptions>();
       if ((role ?? read ?? manage) === undefined)
         command.error('error: add --role <role>, or --read or --manage with a pattern of queues');
     });
 
-async function permissionsIn(
-  options: RoleOptions,
-): Promise<Permissions & Readonly<{ raiseFormat?: boolean }>> {
-  const { on, role = 'none', read, manage } = options;
-  if ((read ?? manage) === undefined) return { role };
-  const servers = await serversOf(on, options);
-  return {
-    role,
-    grants: { read, manage },
-    raiseFormat: await confirmFormat(servers, 'queueGrants', options),
-  };
-}
+const permissionsIn = ({ role = 'none', read, manage }: RoleOptions): Permissions =>
+  (read ?? manage) === undefined ? { role } : { role, grants: { read, manage } };
 
 const permissionsText = ({ role, grants }: Permissions): string =>
   grants === undefined ? role : `${role}, and may ${grantsText(grants)}`;
@@ -143,12 +131,9 @@ async function changeOperator(
   change: OperatorChange,
   done: string,
 ): Promise<boolean> {
-  const report = await sendToActive(await serversOf(on, options), async (client) => {
-    // An older release would only answer that the request is not valid.
-    if ('grants' in change && (await client.get('/operators')).previews === undefined)
-      throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
-    return client.post('/operators', change);
-  });
+  const report = await sendToActive(await serversOf(on, options), (client) =>
+    client.post('/operators', change),
+  );
   if (report.kind === 'done') {
     console.error(done);
     return true;

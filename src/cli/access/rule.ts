@@ -1,22 +1,16 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
 import { type ServerName } from '../../base/index.ts';
-import {
-  appliesTo,
-  DIRECTORY_PREFIX,
-  groupKey,
-  needsGroupRules,
-  ruleArguments,
-} from '../../core/access/index.ts';
+import { appliesTo, DIRECTORY_PREFIX, groupKey, ruleArguments } from '../../core/access/index.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
-import { confirmFormat, YES_TO_FORMAT } from '../confirm-format.ts';
+import { changeAccess, listAccess, nullIfUnavailable } from './active-server.ts';
+import { ignoredYes } from '../ignored-yes.ts';
 import { serverCommand, type TargetOptions, type ResponseOf } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
 import { serversOf } from './servers.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
-type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; open?: true; yes?: boolean }>;
+type RuleOptions = TargetOptions & Readonly<{ clientId?: string; group?: true; open?: true }>;
 
 export function addRuleCommand(program: Command): void {
   const rule = program
@@ -27,7 +21,7 @@ export function addRuleCommand(program: Command): void {
       rule,
       'add',
       'add a rule; once there is one, everything that no rule allows is denied',
-    ).option(...YES_TO_FORMAT),
+    ).addOption(ignoredYes()),
     'addRule',
   );
   withRuleArguments(
@@ -103,17 +97,9 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
           clientId: options.clientId ?? null,
           isGroup: options.group,
         };
-        const change: AccessChange =
-          type === 'addRule' && needsGroupRules(rule)
-            ? {
-                type,
-                rule,
-                raiseFormat: await confirmFormat(await serversOf(server, options), 'groupRules', options),
-              }
-            : { type, rule };
         const done = type === 'addRule' ? 'added' : 'removed';
         const text = `${done} rule ${ruleLine(rule)}`;
-        const isDone = await changeAccess(server, options, change, text);
+        const isDone = await changeAccess(server, options, { type, rule }, text);
         if (!isDone || type !== 'addRule' || who === '*') return;
         await (rule.isGroup ? warnOfEmptyGroup : warnOfUnknownUser)(server, options, who);
       },

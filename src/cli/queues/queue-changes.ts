@@ -5,12 +5,9 @@ import {
   countText,
   countWithNoun,
   FILTER_LIST_ADVICE,
-  featureOfSettings,
   mapQueueSettings,
   type QueueSettingKey,
 } from '../../base/index.ts';
-import { serversOf } from '../access/servers.ts';
-import { confirmFormat } from '../confirm-format.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import {
@@ -69,14 +66,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   if (type === 'set' && rowIn(page, name) === null) return;
   const [settings, { reset }] = [settingsIn(flags), flags];
   await confirmDrops(flags, { type, name, settings, reset });
-  // Release 0.4.0 has the format for these, but not the command.
-  const isTooNew = page.format === undefined && (reset ?? settings.whenExpired) !== undefined;
-  const raiseFormat = await confirmFormat(
-    await serversOf(flags.on, flags),
-    isTooNew ? 'inheritedSettings' : featureOfSettings(settings),
-    flags,
-  );
-  const report = await sendCommand(flags, { type, name, settings, reset, raiseFormat });
+  const report = await sendCommand(flags, { type, name, settings, reset });
   if (report === null) return;
   const kept = report.messages === 0 ? '' : `, which keeps its ${countWithNoun(report.messages, 'message')}`;
   console.log(
@@ -111,14 +101,9 @@ export function addPauseCommands(group: Command): void {
 }
 
 async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags): Promise<void> {
-  const page = await fetchQueues(flags);
-  if (rowIn(page, name) === null) return;
-  if (type === 'resume' && page.format === undefined)
-    return console.log(`${quoteClientId(name)} is not paused`);
+  if (rowIn(await fetchQueues(flags), name) === null) return;
   await confirmDrops(flags, { type, name });
-  const raiseFormat =
-    type === 'pause' && (await confirmFormat(await serversOf(flags.on, flags), 'queuePause', flags));
-  const report = await sendCommand(flags, { type, name, raiseFormat });
+  const report = await sendCommand(flags, { type, name });
   if (report === null) return;
   const note = type === 'pause' ? '; consumers can still process those that they have received' : '';
   console.log(`${type}d ${quoteClientId(name)} with ${countWithNoun(report.messages, 'message')}${note}`);
@@ -148,11 +133,8 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
     );
   const count = countText(deadLetters ? row.deadLetters : row.messages);
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
-  const raiseFormat = await confirmFormat(await serversOf(flags.on, flags), 'managedQueues', flags, {
-    question,
-    what: 'deleting them',
-  });
-  const report = await sendCommand(flags, { type: 'purge', name, deadLetters, raiseFormat });
+  await confirm(flags, question, 'deleting them');
+  const report = await sendCommand(flags, { type: 'purge', name, deadLetters });
   if (report !== null)
     console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
 }
@@ -162,7 +144,7 @@ async function remove(name: string, flags: QueueFlags): Promise<void> {
   const row = rowIn(page, name);
   if (row === null) return;
   // The server refuses to remove a queue of the profile.
-  const isRemovable = row.state === 'leftOver' || (row.origin ?? 'profile') !== 'profile';
+  const isRemovable = row.state === 'leftOver' || row.origin !== 'profile';
   if (isRemovable)
     await confirm(
       flags,

@@ -1,10 +1,9 @@
 /** Sends the requests of `lockstep queue` to the active server. */
-import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
+import { LIST_MS_MAX } from '../../admin/index.ts';
 import { sourceQueueOf, type ServerName } from '../../base/index.ts';
 import { unknownQueueText } from '../../core/verdict/index.ts';
 import { readFromActive, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
-import { identityOf } from '../access/takeover-watch.ts';
 import { exitCode } from '../exit-codes.ts';
 import { AS_TASK, runCommand, type Progress } from '../messages/message-task.ts';
 import type { BodyOf, ResponseOf, ServerClient, TargetOptions } from '../target-options.ts';
@@ -16,8 +15,6 @@ export type QueuesPage = ResponseOf<'GET /declared-queues'>;
 export type QueueRow = QueuesPage['queues'][number];
 type Body = BodyOf<'POST /declared-queues'>;
 type Done = Extract<ResponseOf<'POST /declared-queues'>, { kind: 'done' }>;
-
-const NO_ACTIVE_TEXT = 'no active server was reached. Run the command again when `lockstep status` shows one';
 
 export const YES = ['--yes', 'do it without asking', false] as const;
 
@@ -51,28 +48,11 @@ export async function sendCommand(
   flags: QueueFlags,
   body: Body,
 ): Promise<(Done & Pick<Progress, 'stopped'>) | null> {
-  const isInOlderReleases = body.type === 'end' || (body.type === 'return' && body.numbers === undefined);
-  const request = async (client: ServerClient): Promise<ResponseOf<'POST /declared-queues'>> => {
-    if (isInOlderReleases) return client.post('/declared-queues', body, { query: AS_TASK });
-    // An older release would only answer that the request is not valid, even as the standby.
-    const { isFormatRaised, isServing, format } = await client.get('/declared-queues', { only: 'yes' });
-    if (
-      isFormatRaised === undefined ||
-      (namesParked(body) && (await identityOf(client)).pairName === undefined)
-    )
-      throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server'));
-    if (!isServing && format === undefined)
-      return { kind: 'refused', code: 'LS_ACCESS_ELSEWHERE', why: NO_ACTIVE_TEXT };
-    return client.post('/declared-queues', body, { query: AS_TASK });
-  };
+  const request = (client: ServerClient) => client.post('/declared-queues', body, { query: AS_TASK });
   return runCommand<Done>(await serversOf(flags.on, flags), request, {
-    isAtomic: body.type !== 'return' && body.type !== 'discard',
+    isAtomic: body.type !== 'return',
   });
 }
-
-const namesParked = (body: Body): boolean =>
-  (body.type === 'create' || body.type === 'set') &&
-  (body.settings?.parked !== undefined || body.reset?.includes('parked') === true);
 
 /** Asks first if the command would drop messages. A script only gets the warning afterwards. */
 export async function confirmDrops(
@@ -100,7 +80,7 @@ export async function warningFor(
   flags: QueueFlags,
   body: Extract<Body, { type: 'create' | 'set' | 'pause' | 'resume' | 'return' }>,
 ): Promise<string | undefined> {
-  // An earlier release refuses `dryRun`. The command itself reports any other failure.
+  // The command itself reports a failure.
   const report = await sendToActive(await serversOf(flags.on, flags), (client) =>
     client.post('/declared-queues', { ...body, dryRun: true }),
   ).catch(() => null);

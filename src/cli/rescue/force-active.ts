@@ -14,7 +14,7 @@ import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
 import { pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
-import { serverCommand, type TargetOptions, currentOperator } from '../target-options.ts';
+import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { requirePhrase } from '../terminal/confirm.ts';
 
 type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
@@ -42,7 +42,7 @@ export function addForceActiveCommand(program: Command): void {
           `Warning: this would overwrite the record of another pair, and stop that pair. ${obstacleOf(mine).todo}\n`,
         );
       await confirmPeerIsOff(servers, pair, options);
-      const report = await own.post('/force-active', { by: currentOperator(), why: options.why });
+      const report = await own.post('/force-active', { why: options.why });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active (forced, epoch ${report.epoch})`);
         if (mine.restoredBackupAt !== undefined)

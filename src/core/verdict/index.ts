@@ -15,7 +15,6 @@ export {
   type ForwardReport,
 } from './forward-report.ts';
 export { hasForeignRecord, obstacleOf, unresolvedName, type Obstacle, restoreAdvice } from './obstacle.ts';
-export { formatWarning, usesFormat, type FormatReport } from './format-question.ts';
 export { outageOf } from './outage.ts';
 export { assess, pairVerdict, type Silences, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export { profileFacts, profileWording, type ProfileReport } from './profile-report.ts';

@@ -11,6 +11,7 @@ import {
   userRemovalText,
   resultSchema,
   plainPassword,
+  raiseFormatSchema,
   type RequestContext,
   type ApiRefusal,
 } from '../../admin/index.ts';
@@ -24,7 +25,6 @@ import {
   userNameIssue,
   ruleIssue,
   isMosquitto,
-  needsGroupRules,
   ruleArguments,
   type Rule,
   type AccessOp,
@@ -42,7 +42,6 @@ import type { ServerContext } from '../context.ts';
 import { refuseUnlessActive, endpoint, refusedResult } from './admin-endpoint.ts';
 import { groupAsStored, joinRefusal, leaveRefusal, ruleAsStored } from './access-groups.ts';
 import { hashIfPlain } from './hash-password.ts';
-import { raiseFormatSchema, requireFormat } from './require-format.ts';
 
 export const ruleSchema = z.strictObject({
   effect: z.enum(['allow', 'deny']),
@@ -72,22 +71,14 @@ export const accessEndpoint = endpoint({
   query: { first: `only this many users and rules, up to ${FIRST_MAX}` },
   responseSchema: z.object({
     isServing: z.boolean(),
-    counts: z
-      .object({ users: z.number(), rules: z.number() })
-      .optional()
-      .describe('Totals, regardless of the query. Absent in older releases.'),
-    anonymous: z
-      .enum(['allow', 'deny'])
-      .optional()
-      .describe('`access.anonymous`, as this server runs with it. Absent in older releases.'),
-    passwordless: z.enum(['allow', 'deny']).optional().describe('The same for `access.passwordless`.'),
+    counts: z.object({ users: z.number(), rules: z.number() }).describe('Totals, regardless of the query.'),
+    anonymous: z.enum(['allow', 'deny']).describe('`access.anonymous`, as this server runs with it.'),
+    passwordless: z.enum(['allow', 'deny']).describe('The same for `access.passwordless`.'),
     users: listOf(userRow),
     rules: listOf(z.object(ruleSchema.shape)),
-    warnings: listOf(z.object({ rule: z.object(ruleSchema.shape), text: z.string() }))
-      .optional()
-      .describe(
-        'The listed rules that probably cover something else than intended. Absent in older releases.',
-      ),
+    warnings: listOf(z.object({ rule: z.object(ruleSchema.shape), text: z.string() })).describe(
+      'The listed rules that probably cover something else than intended.',
+    ),
   }),
   handle: async (server, _, { query }) => {
     const { pair, profile, clock } = server;
@@ -267,7 +258,7 @@ const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
   type === 'addUser' || type === 'addRule' || type === 'joinGroup';
 
 async function applyChange(server: ServerContext, body: Change, mayOpen: boolean): Promise<Report> {
-  const { broker, replication, userRemoval, clock, log } = server;
+  const { broker, userRemoval, clock, log } = server;
   const refusal = refusalOf(body, broker.access);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
@@ -280,13 +271,8 @@ async function applyChange(server: ServerContext, body: Change, mayOpen: boolean
       'LS_ACCESS_CHANGE',
       `names that start with ${DIRECTORY_PREFIX} belong to the directory`,
     );
-  const needsFormat = body.type === 'joinGroup' || (body.type === 'addRule' && needsGroupRules(body.rule));
-  const notRaised = needsFormat ? await requireFormat(server, 'groupRules', body) : null;
-  if (notRaised !== null) return notRaised;
   const isForeign = 'credential' in body && isMosquitto(body.credential.password);
-  const why = isForeign ? await replication.formats.raise('importedPasswords') : null;
-  if (why !== null) return refusedChange('LS_ACCESS_RELEASES', why);
-  // Checks again whether this server is active, because raising the format can take a while.
+  // Checks again whether this server is active, because hashing a password can take a while.
   const notActive = await refuseUnlessActive(server);
   if (notActive !== null) return notActive;
   const op = { type: isForeign ? 'adopt' : 'access', change: opOf(body) } as const;
@@ -438,7 +424,6 @@ type Code =
   | 'LS_ACCESS_NO_RULE'
   | 'LS_ACCESS_USER_THERE'
   | 'LS_ACCESS_FULL'
-  | 'LS_ACCESS_CHANGE'
-  | 'LS_ACCESS_RELEASES';
+  | 'LS_ACCESS_CHANGE';
 const refusedChange = (code: Code, what: string): ApiRefusal =>
   refusedResult(code, accessApiErrors[code](what));

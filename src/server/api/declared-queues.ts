@@ -1,6 +1,14 @@
 /** Lists the queues that clients share, with their settings, readers and dead letters. */
 import * as z from 'zod';
-import { AdminError, adminErrors, listOf, timestamp, mayUse, type Permissions } from '../../admin/index.ts';
+import {
+  AdminError,
+  adminErrors,
+  deprecated,
+  listOf,
+  timestamp,
+  mayUse,
+  type Permissions,
+} from '../../admin/index.ts';
 import { turnsOf, type SlicedWork } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
@@ -32,9 +40,8 @@ export const declaredQueueSchema = z.object({
     ),
   origin: z
     .enum(['profile', 'operator', 'automatic', 'subscription'])
-    .optional()
     .describe(
-      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client. Absent in older releases.",
+      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client.",
     ),
   mayBeInOtherProfile: z
     .boolean()
@@ -94,19 +101,11 @@ export const declaredQueuesEndpoint = endpoint({
       .string()
       .nullable()
       .describe('Why queues of the profile are not declared yet; null if they are.'),
-    isFormatRaised: z
-      .boolean()
-      .optional()
-      .describe(
-        'False: `create`, `set` and `purge` need `raiseFormat`. Absent in older releases, which have none of them.',
-      ),
-    format: z.number().optional().describe('The format that the stores use. Absent in older releases.'),
+    isFormatRaised: deprecated(z.boolean()),
+    format: deprecated(z.number()),
     queues: listOf(declaredQueueSchema),
-    matches: z
-      .number()
-      .optional()
-      .describe('Number of queues without `limit`. Absent in older releases, which do not sort or filter.'),
-    pairTime: timestamp.optional(),
+    matches: z.number().describe('Number of queues without `limit`.'),
+    pairTime: timestamp,
     details: details.nullable().optional(),
     clients: queueClientsSchema.optional(),
   }),
@@ -127,8 +126,8 @@ export const declaredQueuesEndpoint = endpoint({
     const common = {
       isServing: serves(server.pair.state),
       whyNot: server.declarations.whyNot,
-      isFormatRaised: isFormatRaised(server),
-      format: server.replication.formats.current.store,
+      isFormatRaised: true,
+      format: server.replication.replica.store.uses.store,
       queues: sortQueues(queues, sort, pairTime).slice(0, limit),
       matches: queues.length,
       pairTime,
@@ -198,9 +197,6 @@ export async function allQueueReports(server: QueueListDeps & Pick<ServerContext
   await turnsOf(server.clock).each(queueReportsOf(server), (row) => rows.push(row));
   return rows;
 }
-
-const isFormatRaised = ({ replication }: Pick<ServerContext, 'replication'>): boolean =>
-  replication.formats.has('managedQueues');
 
 /** By the broker's list of queues, which it replaces after each change. */
 const declaredNames = new WeakMap<object, readonly string[]>();

@@ -3,7 +3,7 @@
  * that it can't apply. Source: PROTOCOL.md §2 Force, Cut.
  */
 import * as z from 'zod';
-import { ignoredOperatorName, listOf, resultSchema, serverNameSchema } from '../../admin/index.ts';
+import { listOf, resultSchema, serverNameSchema } from '../../admin/index.ts';
 import { mayForce, recordFits, serves, type ForceRequest } from '../../core/pair/index.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, failedResult, endpoint, refusedInThisState, refusedResult } from './admin-endpoint.ts';
@@ -14,7 +14,7 @@ const TOO_LONG = 'the reason is too long for the record; use a shorter one';
 export const forceActiveEndpoint = endpoint({
   role: 'decide',
   meaning: 'Makes the server active although the record does not allow it. This is a last resort.',
-  requestSchema: z.object({ by: ignoredOperatorName, why: z.string().min(1) }),
+  requestSchema: z.object({ why: z.string().min(1) }),
   expectedBody: 'a JSON object with why',
   responseSchema: forcedSchema,
   event: ({ why }, { principal }) => ({ order: 'force-active', why: `${principal.name}: ${why}` }),

@@ -15,7 +15,6 @@ import { operatorGroups } from '../operators/directory-operators.ts';
 import { accessApiErrors } from '../errors.ts';
 import { endpoint, refusedResult } from './admin-endpoint.ts';
 import { hashIfPlain } from './hash-password.ts';
-import { requireFormat } from './require-format.ts';
 
 export const operatorsEndpoint = endpoint({
   role: 'look',
@@ -32,10 +31,7 @@ export const operatorsEndpoint = endpoint({
     groups: listOf(z.object({ name: z.string(), ...permissionsShape }))
       .optional()
       .describe('The groups of `ldap.roles` and `ldap.queues`. Absent without a directory.'),
-    previews: z
-      .enum(['show', 'hide'])
-      .optional()
-      .describe('`admin.previews`. Absent in older releases, which show them.'),
+    previews: z.enum(['show', 'hide']).describe('`admin.previews`.'),
   }),
   handle: ({ pair, operators, profile: { ldap, admin } }) => ({
     isServing: serves(pair.state),
@@ -64,9 +60,6 @@ export const operatorChangeEndpoint = endpoint({
     if (change.type === 'remove') return operators.change(change);
     const issue = grantsIssue(change);
     if (issue !== null) return refusedResult('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
-    const refusal =
-      grantsText(change.grants) === '' ? null : await requireFormat(server, 'queueGrants', change);
-    if (refusal !== null) return refusal;
     if (change.type !== 'person') return operators.change(change);
     const password = await hashIfPlain(change.password, context, (typed) => passwordRecord(typed, false));
     return operators.change({ ...change, password });

@@ -1,8 +1,7 @@
 /** Defines the schemas of the commands for queues, and of their result. */
 import * as z from 'zod';
-import { listOf, resultSchema } from '../../admin/index.ts';
+import { deprecated, listOf, raiseFormatSchema as raiseFormat, resultSchema } from '../../admin/index.ts';
 import { mapQueueSettings, QUEUE_SETTING_KEYS, QUEUE_SETTINGS } from '../../base/index.ts';
-import { raiseFormatSchema as raiseFormat } from './require-format.ts';
 
 /** Maximum number of dead letters that one command names. */
 const NUMBERS_MAX = 500;
@@ -80,14 +79,15 @@ export const queueCommandSchema = z.discriminatedUnion('type', [
       .describe('True: deletes the dead letters, and keeps the queued messages.'),
     raiseFormat,
   }),
-  z.strictObject({ type: z.enum(['delete', 'end']), name: z.string() }),
+  z.strictObject({ type: z.literal('delete'), name: z.string() }),
+  deprecated(z.strictObject({ type: z.literal('end'), name: z.string() })),
   z.strictObject({
     type: z.literal('return'),
     name: z.string(),
     numbers: messageNumbersSchema.optional(),
     dryRun,
   }),
-  z.strictObject({ type: z.literal('discard'), name: z.string(), numbers: messageNumbersSchema }),
+  deprecated(z.strictObject({ type: z.literal('discard'), name: z.string(), numbers: messageNumbersSchema })),
 ]);
 export type QueueCommand = z.infer<typeof queueCommandSchema>;
 

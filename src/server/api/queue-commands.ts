@@ -5,7 +5,7 @@
 import { requireMemory } from './require-memory.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { featureOfSettings, LIMITS, required, topicStyleIn } from '../../base/index.ts';
+import { LIMITS, required, topicStyleIn } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -40,7 +40,6 @@ import {
   type QueueCommand,
   type QueueResult,
 } from './queue-command-schema.ts';
-import { requireFormat } from './require-format.ts';
 import { refuseIfPrepared } from './transactions.ts';
 
 type Definition = Extract<QueueCommand, { type: 'create' | 'set' }>;
@@ -52,7 +51,7 @@ export const queueCommandEndpoint = endpoint({
   role: 'decide',
   uses,
   meaning:
-    'Creates a queue (`create`), changes it (`set`), stops and continues its delivery (`pause`, `resume`), deletes its messages (`purge`), or deletes it with its dead letters (`delete` or `end`). Sends dead letters back to their queue (`return`), or deletes some (`discard`). `set` and `delete` refuse a queue of the profile. A grant allows only `purge`, `return` and `discard`.',
+    'Creates a queue (`create`), changes it (`set`), stops and continues its delivery (`pause`, `resume`), deletes its messages (`purge`), or deletes it with its dead letters (`delete`). Sends dead letters back to their queue (`return`). `set` and `delete` refuse a queue of the profile. A grant allows only `purge` and `return`.',
   query: TASK_QUERY,
   requestSchema: queueCommandSchema,
   expectedBody: 'a command for queues',
@@ -101,7 +100,7 @@ function uses(body: QueueCommand): QueueUse[] | null {
   const letters: QueueUse = ['manage', deadLetterQueueOf(body.name)];
   if (body.type === 'return') return [letters, queue];
   if (body.type === 'discard') return [letters];
-  if (body.type !== 'purge' || body.raiseFormat === true) return null;
+  if (body.type !== 'purge') return null;
   return [body.deadLetters === true ? letters : queue];
 }
 
@@ -151,16 +150,12 @@ async function removeAll(
 
 /** A queue that a client has created, or that is no longer in the profile, becomes the operator's, with its messages. */
 async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
-  const trial = planOf(server, body);
+  const plan = planOf(server, body);
+  if ('kind' in plan) return plan;
   if (body.dryRun === true) {
     const found = sharedQueue(server, body.name);
-    return 'kind' in trial ? trial : resultWith(found, found && dropWarning(found, trial.queue));
+    return resultWith(found, found && dropWarning(found, plan.queue));
   }
-  const refusal =
-    'kind' in trial ? trial : await requireFormat(server, featureOfSettings(body.settings ?? {}), body);
-  // The profile may have changed meanwhile.
-  const plan = refusal ?? planOf(server, body);
-  if ('kind' in plan) return plan;
   const op = { type: 'defineQueue', origin: 'operator', ...plan.queue, isAdopting: plan.isAdopting } as const;
   const noMemory = requireMemory(server, op);
   if (noMemory !== null) return noMemory;
@@ -173,6 +168,8 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
 
 const SUBSCRIPTION_ADVICE =
   'a durable subscription takes its settings from the profile. Add its name or a pattern to queueSettings, and run `lockstep apply`';
+
+const BACKOFF_KEYS = ['redeliveryImmediate', 'redeliveryMultiplier', 'redeliveryDelayMax', 'keepOrder'] as const;
 
 type Plan = Readonly<{ queue: DeclaredQueue; isAdopting: boolean; warnings: readonly string[] }>;
 
@@ -204,7 +201,7 @@ function planOf(
   const warnings = [...parsed.warnings];
   if (
     queue.terms?.redelivery === undefined &&
-    featureOfSettings({ ...settings, redeliveryDelay: undefined }) === 'backoff'
+    BACKOFF_KEYS.some((key) => settings[key] !== undefined)
   )
     warnings.push('the settings for redelivery have no effect while redeliveryDelay is 0');
   if (
@@ -246,10 +243,7 @@ const resultWith = (found: DeclaredQueueView | null, warning: string | null): Qu
 async function pause(server: ServerContext, found: DeclaredQueueView, body: Pause): Promise<QueueResult> {
   const { name } = found;
   const isPaused = body.type === 'pause';
-  // In an earlier format, no queue is paused.
-  if (body.dryRun !== true && (isPaused || server.replication.formats.mayPropose('pauseQueue'))) {
-    const refusal = await requireFormat(server, 'queuePause', body);
-    if (refusal !== null) return refusal;
+  if (body.dryRun !== true) {
     const outcome = await commit(server, { type: 'pauseQueue', name, isPaused });
     if (outcome === 'unconfirmed') return unconfirmedResult();
     if (outcome.type === 'absent') return unknown(name);
@@ -258,8 +252,6 @@ async function pause(server: ServerContext, found: DeclaredQueueView, body: Paus
 }
 
 async function purge(server: ServerContext, body: Purge, tally: MessageTally): Promise<QueueResult> {
-  const refusal = await requireFormat(server, 'managedQueues', body);
-  if (refusal !== null) return refusal;
   const name = body.deadLetters === true ? server.broker.queues.deadLetterQueues.ownOf(body.name) : body.name;
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {

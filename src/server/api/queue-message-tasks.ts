@@ -162,14 +162,7 @@ export function importTask(
 }
 
 /** Refuses what the listener of the message's protocol would not take. */
-function checkProtocol(
-  { profile, replication }: ServerContext,
-  { header, payload, properties }: MessageContent,
-): void {
-  if (header !== undefined && !replication.formats.mayPropose('header'))
-    throw new LineError(
-      'it is an AMQP message, and this pair has never had an AMQP listener. Add one, or "protocol": "mqtt"',
-    );
+function checkProtocol({ profile }: ServerContext, { header, payload, properties }: MessageContent): void {
   const [key, max, bytes] =
     header === undefined
       ? ['mqtt.packetSizeMax', profile.mqtt.packetSizeMax, payload.length + properties.length]

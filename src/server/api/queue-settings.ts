@@ -10,15 +10,11 @@ const VALUES = { number: z.number(), choice: z.string(), text: z.string(), flag:
 
 export const queueSettingsShape = {
   from: listOf(z.string()).describe('Filters of the topics whose messages also go to the queue.'),
-  ...mapQueueSettings((key) => {
-    const { kind, feature } = QUEUE_SETTINGS[key];
-    return feature === 'declaredQueues' ? VALUES[kind] : VALUES[kind].optional();
-  }),
+  ...mapQueueSettings((key) => VALUES[QUEUE_SETTINGS[key].kind]),
   sources: z
     .record(z.string(), z.string())
-    .optional()
     .describe(
-      'Where each setting comes from: `default`, `queue create or set`, or a place in the profile. Absent in older releases, like the optional settings. Times are in ms.',
+      'Where each setting comes from: `default`, `queue create or set`, or a place in the profile. Times are in ms.',
     ),
 };
 

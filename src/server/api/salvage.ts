@@ -13,7 +13,6 @@ import {
   type OpId,
 } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { toMqtt } from '../../core/translation/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import { dropAccountOf, withCurrentId } from '../../runtime/queues/index.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
@@ -202,7 +201,7 @@ const isRefusal = (outcome?: OpOutcome): boolean =>
 
 /**
  * Creates the message's queue, because the entry that created it may have been set aside too. A temporary queue can't
- * return. Before format 4, only the profile creates queues, and `$queue/…` may be an ordinary topic of MQTT.
+ * return.
  */
 function ensureQueue(
   server: ServerContext,
@@ -211,10 +210,9 @@ function ensureQueue(
   if (queue !== undefined) return ensureTarget(server, queue);
   if (!topic.startsWith(QUEUE_PREFIX) || dropAccountAt(server, topic) !== null) return null;
   const name = topic.slice(QUEUE_PREFIX.length);
-  const { broker, destinations, replication } = server;
-  const hasPlace = replication.formats.mayPropose('defineQueue')
-    ? (header === undefined && broker.hasRecipients(topic)) || destinations.ensureQueue(name) === null
-    : header === undefined || broker.hasRecipients(topic);
+  const { broker, destinations } = server;
+  const hasPlace =
+    (header === undefined && broker.hasRecipients(topic)) || destinations.ensureQueue(name) === null;
   return hasPlace ? null : noQueue(name);
 }
 
@@ -222,9 +220,7 @@ function ensureQueue(
 function ensureTarget({ broker, destinations, replication }: ServerContext, name: string): ApiRefusal | null {
   if (broker.queues.get(name) !== null) return null;
   const owner = sourceQueueOf(name);
-  const hasOwner =
-    broker.queues.get(owner) !== null ||
-    (replication.formats.mayPropose('defineQueue') && destinations.ensureQueue(owner) === null);
+  const hasOwner = broker.queues.get(owner) !== null || destinations.ensureQueue(owner) === null;
   if (!hasOwner) return noQueue(owner);
   if (owner !== name)
     replication.pipeline.propose({ type: 'declareQueue', name, settings: DEAD_LETTER_SETTINGS }, null);
@@ -272,15 +268,14 @@ const isTopic = (topic: string): boolean =>
   !/[+#\u0000]/.test(topic) &&
   Buffer.byteLength(topic) <= TOPIC_BYTES_MAX;
 
-/** An AMQP message is translated if the pair doesn't use its format, for example because it was founded again. */
 function opOf(one: z.infer<typeof message>, server: ServerContext): Op {
-  const { broker, connections, replication } = server;
+  const { broker, connections } = server;
   const { topic: address, payload, qos, properties, expiresAt, header } = one;
   const isRetained = one.isRetained && header === undefined;
   const content = { address, payload, qos, isRetained, properties, expiresAt, header };
   // A temporary queue that has ended would refuse a submission each time.
   const hasEnded = dropAccountAt(server, address) !== null && !broker.hasRecipients(address);
-  if (one.duplicateId !== undefined && !hasEnded && replication.formats.mayPropose('submit')) {
+  if (one.duplicateId !== undefined && !hasEnded) {
     const { kind, text, container, connection } = one.duplicateId;
     // With a smaller window, these IDs would push out those of the client's repeats.
     const sender = { container, connection, window: 0xffff_ffff };
@@ -291,11 +286,9 @@ function opOf(one: z.infer<typeof message>, server: ServerContext): Op {
       ...withCurrentId(broker, { content, duplicateId: { kind, text } }),
     };
   }
-  const isKept = header === undefined || replication.formats.mayPropose('header');
-  const kept = isKept ? content : toMqtt(content);
   return one.queue === undefined
-    ? { type: 'publish', from: null, ...kept }
-    : { type: 'send', name: one.queue, ...kept };
+    ? { type: 'publish', from: null, ...content }
+    : { type: 'send', name: one.queue, ...content };
 }
 
 const unconfirmed = (): ApiRefusal => ({

@@ -22,6 +22,8 @@ type CommandButtonProps = Readonly<{
   /** Lets the user enter a reason for the event log. */
   asksWhy?: boolean;
   run: (why: string) => Promise<Readonly<{ kind: string; why?: string }>>;
+  /** Called before the dialog is shown. */
+  opened?: () => void;
   /** Called when the dialog is closed, whatever the outcome. */
   closed?: () => void;
   children?: ComponentChildren;
@@ -38,6 +40,7 @@ export function CommandButton({
   isDestructive = false,
   asksWhy = false,
   run,
+  opened,
   closed,
   children,
 }: CommandButtonProps): JSX.Element {
@@ -47,6 +50,10 @@ export function CommandButton({
     const report = await run(why.value === '' ? 'requested in the web console' : why.value);
     return report.kind === 'done' ? null : asSentence(report.why ?? report.kind);
   };
+  const open = (): void => {
+    opened?.();
+    isDialogOpen.value = true;
+  };
   const close = (): void => {
     isDialogOpen.value = false;
     why.value = '';
@@ -54,11 +61,7 @@ export function CommandButton({
   };
   return (
     <>
-      <Button
-        why={whyForbidden(role)}
-        isDestructive={isDestructive}
-        press={() => (isDialogOpen.value = true)}
-      >
+      <Button why={whyForbidden(role)} isDestructive={isDestructive} press={open}>
         {label}
       </Button>
       {isDialogOpen.value ? (

@@ -8,7 +8,6 @@ import { TextField, CommandButton, Select, Card, DataTable, type TableColumn } f
 import { whyForbidden } from '../session.ts';
 import { asSentence, countText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
-import { FormatButton } from './queues/format-button.tsx';
 
 type Rule = ResponseTo<'GET /access'>['rules'][number];
 export type AccessProps = Readonly<{
@@ -103,10 +102,8 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
     filter: filter.value,
     clientId: null,
   };
-  const add = async (
-    change: Readonly<{ rule: Rule; raiseFormat?: boolean }>,
-  ): Promise<ResponseTo<'POST /access'>> => {
-    const report = await post('/access', { type: 'addRule', ...change });
+  const add = async (next: Rule): Promise<ResponseTo<'POST /access'>> => {
+    const report = await post('/access', { type: 'addRule', rule: next });
     added(report.kind === 'done' ? report.warning : undefined);
     return report;
   };
@@ -123,30 +120,28 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
   );
   return (
     <div class="bar">
-      <CommandButton label="Add a rule …" title="Add a rule" act="Add the rule" run={() => add({ rule })}>
+      <CommandButton label="Add a rule …" title="Add a rule" act="Add the rule" run={() => add(rule)}>
         {fields('Topic filter')}
       </CommandButton>
       {whyForbidden('decide') === null ? (
         <>
-          <FormatButton
-            feature="groupRules"
+          <CommandButton
             label="Add a queue rule …"
             title="Add a rule for a family of queues"
             act="Add the rule"
-            run={(raiseFormat) => add({ rule: family, raiseFormat })}
+            run={() => add(family)}
           >
             {fields('Queues')}
             <p class="soft">
               A name in which * stands for any text, such as <code>HR.*</code>. The rule also covers their
               dead letters.
             </p>
-          </FormatButton>
-          <FormatButton
-            feature="groupRules"
+          </CommandButton>
+          <CommandButton
             label="Add a group rule …"
             title="Add a rule for a group"
             act="Add the rule"
-            run={(raiseFormat) => add({ rule: { ...rule, isGroup: true }, raiseFormat })}
+            run={() => add({ ...rule, isGroup: true })}
           >
             {fields('Topics or queues', 'Group')}
             <p class="soft">
@@ -154,7 +149,7 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
               <code>queues#HR.*</code>. The rule applies to the group's local users and to its accounts in the
               directory.
             </p>
-          </FormatButton>
+          </CommandButton>
         </>
       ) : null}
     </div>

@@ -22,7 +22,6 @@ import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
 import { More, ROWS_MAX, Rules, type AccessProps } from './access-rules.tsx';
-import { FormatButton } from './queues/format-button.tsx';
 
 type Operator = ResponseTo<'GET /operators'>['operators'][number];
 type AccessPage = ResponseTo<'GET /access'>;
@@ -64,10 +63,8 @@ export function AccessPage(): JSX.Element {
   );
 }
 
-/** Null for an older release, which does not report it. */
-export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX.Element | null {
+export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX.Element {
   const { anonymous, passwordless, users, rules } = access;
-  if (anonymous === undefined) return null;
   const settings = (key: string): JSX.Element => <a href="#settings/access">{key}</a>;
   if (anonymous === 'allow')
     return (
@@ -199,16 +196,7 @@ export const savePerson = async (
 ): Promise<Readonly<{ kind: string; why?: string }>> =>
   others.some(({ name }) => name === person.name)
     ? { kind: 'refused', why: `${person.name} is already an operator: use Change or Remove in the list` }
-    : post('/operators', { type: 'person', ...person }).then((report) =>
-        'code' in report && report.code === 'LS_QUEUE_FORMAT'
-          ? {
-              ...report,
-              why: withInstanceHint(
-                'grants need a newer format of the stores: run lockstep store upgrade first',
-              ),
-            }
-          : report,
-      );
+    : post('/operators', { type: 'person', ...person });
 
 /** Adds a person, or replaces the role, the grants and the password. */
 function PersonButton({ label, roles, known, others = [], done }: PersonProps): JSX.Element {
@@ -221,7 +209,6 @@ function PersonButton({ label, roles, known, others = [], done }: PersonProps): 
   const [read, manage] = GRANTS.map((grant) =>
     typed[grant].value.split(',').flatMap((one) => one.trim() || []),
   );
-  // An earlier release refuses this field.
   const grants =
     role.value === 'decide' || grantsText({ read, manage }) === '' ? undefined : { read, manage };
   const password = useSignal('');
@@ -319,7 +306,7 @@ function Users({ access, isStale, refresh }: AccessProps): JSX.Element {
       {users.length === 0 ? null : (
         <DataTable columns={columns} rows={users.slice(0, ROWS_MAX)} keyOf={({ name }) => name} />
       )}
-      <More count={access?.counts?.users ?? users.length} command="lockstep user list" />
+      <More count={access?.counts.users ?? 0} command="lockstep user list" />
     </Card>
   );
 }
@@ -373,17 +360,16 @@ function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
     ...Object.fromEntries(groups.map((group) => [group, `Remove from ${group}`])),
   };
   return (
-    <FormatButton
-      feature="groupRules"
+    <CommandButton
       label="Groups …"
       title={`Change the groups of ${name}`}
       act={left.value === '' ? 'Add to the group' : 'Remove from the group'}
       opened={() => (left.value = '')}
-      run={(raiseFormat) =>
+      run={() =>
         post(
           '/access',
           left.value === ''
-            ? { type: 'joinGroup', name, group: typed.value.trim(), raiseFormat }
+            ? { type: 'joinGroup', name, group: typed.value.trim() }
             : { type: 'leaveGroup', name, group: left.value },
         ).finally(done)
       }
@@ -398,6 +384,6 @@ function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
         <TextField name="Group" value={typed.value} set={(text) => (typed.value = text)} />
       ) : null}
       <p class="soft">The change also applies to clients that are connected.</p>
-    </FormatButton>
+    </CommandButton>
   );
 }

@@ -99,10 +99,9 @@ function program(): Command {
     });
   add(service, 'move <name>', 'move a service to another server').action(
     async (name: string, options: Options) => {
-      const by = currentOperator();
       const report = await (
         await clientOf(options)
-      ).post('/services', { type: 'move', name, by, why: 'moved' });
+      ).post('/services', { type: 'move', name, why: 'moved' });
       if (report.kind === 'done')
         return console.log(`this member is releasing ${name}; another server will take it`);
       console.error(`${name} was not moved: ${report.why} [${report.code}]`);

@@ -40,7 +40,7 @@ export function addServiceCommand(program: Command): void {
     ownServerCommand(group, `${type} <name>`, meaning)
       .option('--why <text>', 'reason to record', 'requested by an operator')
       .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
-        const request = { type, name, by: currentOperator(), why };
+        const request = { type, name, why };
         const report = await sendToActive(await serversOf(on, options), (client) =>
           client.post('/services', request),
         );
@@ -68,7 +68,7 @@ export function addServiceCommand(program: Command): void {
     .option('--to <server>', 'server of this pair that gets the service', parseServerName)
     .action(async (name: string, { on, to, ...options }: On & Readonly<{ to?: ServerName }>) => {
       const { own, peer } = await serversOf(on, options);
-      const request = { type: 'move', name, by: currentOperator(), why: 'moved' } as const;
+      const request = { type: 'move', name, why: 'moved' } as const;
       const from = { [on]: own, [otherServer(on)]: peer };
       for (const server of [on, otherServer(on)].filter((one) => one !== to)) {
         const report = await nullIfUnavailable(

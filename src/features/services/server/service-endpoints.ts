@@ -1,6 +1,6 @@
 /** Defines the endpoints that list and control services. If an operator stops one, it stays stopped on both servers. */
 import * as z from 'zod';
-import { listOf, ignoredOperatorName, resultSchema } from '../../../admin/index.ts';
+import { listOf, resultSchema } from '../../../admin/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import { serviceApiErrors } from '../../../server/errors.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
@@ -44,7 +44,6 @@ export const serviceCommandEndpoint = endpoint({
   requestSchema: z.object({
     type: z.enum(['start', 'stop', 'move']),
     name: z.string(),
-    by: ignoredOperatorName,
     why: z.string(),
   }),
   expectedBody: 'a command for services',

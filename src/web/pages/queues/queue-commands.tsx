@@ -7,7 +7,6 @@ import { CommandButton } from '../../components/index.ts';
 import { nameText } from '../../item-link.tsx';
 import type { QueueRow } from '../../named-queues.tsx';
 import { movedText, runCommand, type Outcome } from '../messages/index.ts';
-import { FormatButton } from './format-button.tsx';
 
 export function PauseButton({
   queue: { name, messages, isPaused = false },
@@ -17,16 +16,13 @@ export function PauseButton({
   const resumes = useSignal(isPaused);
   const act = `${resumes.value ? 'Resume' : 'Pause'} ${nameText(name)}`;
   return (
-    <FormatButton
+    <CommandButton
       label={isPaused ? 'Resume …' : 'Pause …'}
       title={`${act}?`}
       act={act}
-      feature="queuePause"
       opened={() => (resumes.value = isPaused)}
-      run={(raiseFormat) =>
-        post('/declared-queues', { type: resumes.value ? 'resume' : 'pause', name, raiseFormat }).finally(
-          changed,
-        )
+      run={() =>
+        post('/declared-queues', { type: resumes.value ? 'resume' : 'pause', name }).finally(changed)
       }
     >
       <p>
@@ -35,7 +31,7 @@ export function PauseButton({
           ? 'Delivery to its consumers continues.'
           : 'Consumers stay connected and keep the messages that they have, but get no more until you resume, even after a failover. Producers can still send. If the queue is set to drop its oldest messages, it does so once it is full.'}
       </p>
-    </FormatButton>
+    </CommandButton>
   );
 }
 
@@ -51,27 +47,26 @@ export function PurgeButton({
     ? countWithNoun(queue.deadLetters, 'dead letter')
     : countWithNoun(queue.messages, 'queued message');
   return (
-    <FormatButton
+    <CommandButton
       label={deadLetters ? 'Delete all …' : 'Purge …'}
+      // A grant suffices, and the page shows the button only to those who may use it.
+      role="none"
       isDestructive
       title={`${deadLetters ? 'Delete the dead letters of' : 'Purge'} ${nameText(name)}?`}
       act={`Delete ${what}`}
       name={nameText(name)}
-      run={(raiseFormat) =>
-        outcome.of(
-          runCommand('/declared-queues', { type: 'purge', name, deadLetters, raiseFormat }),
-          (deleted) => {
-            changed();
-            return movedText(deleted, 'deleted');
-          },
-        )
+      run={() =>
+        outcome.of(runCommand('/declared-queues', { type: 'purge', name, deadLetters }), (deleted) => {
+          changed();
+          return movedText(deleted, 'deleted');
+        })
       }
     >
       <p>
         This deletes {what} permanently. The queue and its {deadLetters ? 'queued messages' : 'dead letters'}{' '}
         stay.
       </p>
-    </FormatButton>
+    </CommandButton>
   );
 }
 
@@ -83,11 +78,7 @@ export const DeleteButton = ({ queue }: Readonly<{ queue: QueueRow }>): JSX.Elem
     act="Delete the queue"
     name={nameText(queue.name)}
     run={async () => {
-      // Older releases know this command only as `end`.
-      const report = await post('/declared-queues', {
-        type: queue.origin === undefined ? 'end' : 'delete',
-        name: queue.name,
-      });
+      const report = await post('/declared-queues', { type: 'delete', name: queue.name });
       if (report.kind === 'done') location.hash = '#queues';
       return report;
     }}

@@ -3,7 +3,6 @@ import { signal, useSignal, type Signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import {
   countWithNoun,
-  featureOfSettings,
   mapQueueSettings,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
@@ -11,13 +10,12 @@ import {
   type QueueSettingKey,
 } from '../../../base/index.ts';
 import { post } from '../../api.ts';
-import { Select, TextArea, TextField } from '../../components/index.ts';
+import { CommandButton, Select, TextArea, TextField } from '../../components/index.ts';
 import { asSentence } from '../../format.ts';
 import { itemAddress, nameText } from '../../item-link.tsx';
 import type { QueueRow } from '../../named-queues.tsx';
 import type { ResponseTo } from '../../responses.ts';
 import type { Outcome } from '../messages/index.ts';
-import { FormatButton } from './format-button.tsx';
 
 export type QueueDetails = NonNullable<ResponseTo<'GET /declared-queues'>['details']>;
 type Settings = Partial<Pick<QueueDetails, QueueSettingKey | 'from'>>;
@@ -54,26 +52,25 @@ export function CreateButton(): JSX.Element {
   const fields = useSignal(fieldsOf({}));
   const name = typedName.value.trim();
   const { settings } = changesIn(fields.value, fieldsOf({}));
-  const create = async (raiseFormat: boolean) => {
-    const report = await post('/declared-queues', { type: 'create', name, settings, raiseFormat });
+  const create = async () => {
+    const report = await post('/declared-queues', { type: 'create', name, settings });
     if (report.kind !== 'done') return report;
     creationWarnings.value = { name, texts: report.warnings ?? [] };
     location.hash = itemAddress('queues', name);
     return report;
   };
   return (
-    <FormatButton
+    <CommandButton
       label="Create a queue …"
       title="Create a queue"
       act="Create the queue"
       why={name === '' ? 'Type a name' : null}
       isForm
-      feature={featureOfSettings(settings)}
       run={create}
     >
       <TextField name="Name" value={typedName.value} set={(text) => (typedName.value = text)} />
       <SettingsFields fields={fields} />
-    </FormatButton>
+    </CommandButton>
   );
 }
 
@@ -87,23 +84,19 @@ export function ChangeButton({
   const fields = useSignal(before.value);
   const { settings, reset } = changesIn(fields.value, before.value);
   return (
-    <FormatButton
+    <CommandButton
       label="Change …"
       title={`Change ${nameText(name)}`}
       act="Change the queue"
       why={Object.keys(settings).length === 0 && reset === undefined ? 'Nothing is changed yet' : null}
       isForm
-      feature={featureOfSettings(settings)}
       opened={() => (fields.value = before.value = fieldsOf(details))}
-      run={(raiseFormat) =>
-        outcome.of(
-          post('/declared-queues', { type: 'set', name, settings, reset, raiseFormat }),
-          ({ warnings = [] }) => {
-            changed();
-            creationWarnings.value = null;
-            return ['The settings were changed.', ...warnings.map(asSentence)].join(' ');
-          },
-        )
+      run={() =>
+        outcome.of(post('/declared-queues', { type: 'set', name, settings, reset }), ({ warnings = [] }) => {
+          changed();
+          creationWarnings.value = null;
+          return ['The settings were changed.', ...warnings.map(asSentence)].join(' ');
+        })
       }
     >
       <SettingsFields fields={fields} />
@@ -113,7 +106,7 @@ export function ChangeButton({
           dropped.
         </p>
       )}
-    </FormatButton>
+    </CommandButton>
   );
 }
 
@@ -124,7 +117,7 @@ function SettingsFields({ fields }: Readonly<{ fields: Signal<Fields> }>): JSX.E
   });
   const control = (key: QueueSettingKey): JSX.Element => {
     const { kind, label, words, default: usual } = QUEUE_SETTINGS[key];
-    const hint = `default: ${key === 'redeliveryDelay' ? '1 s in new pairs' : queueSettingText(key, usual)}`;
+    const hint = `default: ${queueSettingText(key, usual)}`;
     if (kind === 'number' || kind === 'text')
       return <TextField key={key} name={label} hint={hint} {...field(key)} />;
     return (

@@ -92,21 +92,14 @@ function ExistingQueue({
           <>
             <PauseButton queue={queue} changed={refresh} />
             {origin === 'subscription' ? null : (
-              <SendButton
-                name={name}
-                isJms={answer?.isFormatRaised === true}
-                outcome={outcome}
-                changed={changed}
-              />
+              <SendButton name={name} outcome={outcome} changed={changed} />
             )}
             <AlertButton queue={name} outcome={outcome} />
             {(origin !== 'operator' && origin !== 'automatic') || details === null ? null : (
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
             <PurgeButton queue={queue} outcome={outcome} changed={changed} />
-            {(origin ?? 'profile') !== 'profile' || state === 'leftOver' ? (
-              <DeleteButton queue={queue} />
-            ) : null}
+            {origin !== 'profile' || state === 'leftOver' ? <DeleteButton queue={queue} /> : null}
           </>
         )}
       </PageTitle>
@@ -123,14 +116,7 @@ function ExistingQueue({
         <MessagesCard title="Messages" browsing={messages} tools={tools} count={queue.messages} />
       )}
       <QueueNumbers queue={queue} />
-      {answer !== null && answer.pairTime === undefined ? (
-        <p>
-          The active server runs an older release. Upgrade it for the other numbers, the charts and the
-          search.
-        </p>
-      ) : (
-        <HistoryCard name={name} />
-      )}
+      <HistoryCard name={name} />
       <ClientCards answer={answer} isStale={isStale} changed={refresh} />
       {isMqttShared ? null : (
         <>

@@ -9,13 +9,11 @@ import { useTask, type Outcome } from '../messages/index.ts';
 import { pieceOf } from './import-dialog.tsx';
 import { HEADER_LABELS, lineOf, mistakeIn, type TestMessage } from './test-message.ts';
 
-/** `isJms`: the stores can hold messages with JMS headers. */
 export function SendButton({
   name,
-  isJms,
   outcome,
   changed,
-}: Readonly<{ name: string; isJms: boolean; outcome: Outcome; changed: () => void }>): JSX.Element {
+}: Readonly<{ name: string; outcome: Outcome; changed: () => void }>): JSX.Element {
   const message = useSignal<TestMessage>({});
   const task = useTask();
   const field = (key: keyof TestMessage) => ({
@@ -26,7 +24,7 @@ export function SendButton({
     const { text = '', ...more } = message.value;
     if (Object.values(more).every((value) => value.trim() === ''))
       return post('/publish', { topic: `$queue/${name}`, text, properties: { isText: true } });
-    const file = new Blob([lineOf(message.value, isJms, latestPair.value?.at ?? Date.now())]);
+    const file = new Blob([lineOf(message.value, latestPair.value?.at ?? Date.now())]);
     const { problem } = await task.run(
       { type: 'import', name, again: true },
       { read: (offset) => pieceOf(file, offset) },
@@ -36,9 +34,7 @@ export function SendButton({
       : ({ kind: 'refused', code: '', why: problem } as const);
   };
   // Its own keys.
-  const headers = isJms
-    ? (Object.keys(HEADER_LABELS) as (keyof typeof HEADER_LABELS)[])
-    : (['expiry'] as const);
+  const headers = Object.keys(HEADER_LABELS) as (keyof typeof HEADER_LABELS)[];
   return (
     <CommandButton
       label="Send a message …"
@@ -63,9 +59,7 @@ export function SendButton({
             ))}
           </div>
           <TextArea name="Properties, one name=value on each line" {...field('properties')} />
-          {isJms ? (
-            <p class="soft">Numbers, true and false keep their type, unless you put them in quotes.</p>
-          ) : null}
+          <p class="soft">Numbers, true and false keep their type, unless you put them in quotes.</p>
         </div>
       </details>
       <p>A consumer gets it like any other message. In JMS, it is a TextMessage.</p>

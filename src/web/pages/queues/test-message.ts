@@ -34,7 +34,6 @@ function typed(value: string): unknown {
 /** Returns a line for an import. `now`: the server's time. */
 export function lineOf(
   { text = '', properties, priority = '', expiry = '', ...headers }: TestMessage,
-  isJms: boolean,
   now: number,
 ): string {
   const pairs = linesIn(properties).map(
@@ -46,12 +45,8 @@ export function lineOf(
   return JSON.stringify({
     body: text,
     expiresAt: Number(expiry) > 0 ? new Date(now + 1_000 * Number(expiry)) : undefined,
-    ...(isJms
-      ? {
-          priority: priority.trim() === '' ? undefined : Number(priority),
-          headers: { ...Object.fromEntries(given), creationTime: new Date(now) },
-          properties: Object.fromEntries(pairs.map(([name, value]) => [name, typed(value)])),
-        }
-      : { protocol: 'mqtt', isText: true, userProperties: pairs }),
+    priority: priority.trim() === '' ? undefined : Number(priority),
+    headers: { ...Object.fromEntries(given), creationTime: new Date(now) },
+    properties: Object.fromEntries(pairs.map(([name, value]) => [name, typed(value)])),
   });
 }
