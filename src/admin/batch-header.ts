@@ -1,6 +1,6 @@
 /**
  * Defines the header that marks a batch of changes to users and rules, for example those of a file. A batch gets one
- * event. Older releases record each change.
+ * event.
  */
 import type { IncomingMessage } from 'node:http';
 

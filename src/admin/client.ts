@@ -1,8 +1,9 @@
 /** Sends requests to the admin API of a running server, with the secret of the profile or a token. */
 import type { IncomingMessage } from 'node:http';
+import { isOlderRelease, LAST_RELEASE } from '../base/index.ts';
 import { parseEvents, type PairEvent } from '../core/events/index.ts';
 import type { ChangeBatch } from './batch-header.ts';
-import { AdminError, adminErrors } from './errors.ts';
+import { AdminError, adminErrors, TooOldError } from './errors.ts';
 import type { ApiResponseBody, ApiRequestBody, EndpointSchemas, ApiQuery } from './endpoint-schema.ts';
 import type { ServerStatus } from './status.ts';
 import { AdminTransport, readResponseText, type AdminAddress, type AdminRequest } from './transport.ts';
@@ -23,14 +24,11 @@ const PARSED_LENGTH_MAX = 128 * 1024;
 
 /** The last release answers this if a command needs a newer format than its store has. */
 const FORMAT_REFUSAL = 'LS_QUEUE_FORMAT';
-const FINISH_UPGRADE = 'finish the upgrade by restarting that server with this release, then try again';
 
 /** Options of a request. */
 type CallOptions = Readonly<{
   timeoutMs?: number;
   batch?: ChangeBatch | null;
-  /** What to do if the server is too old for this request. */
-  ifOld?: string;
 }>;
 
 type PathOf<O, M extends string> = { [K in keyof O]: K extends `${M} ${infer P}` ? P : never }[keyof O];
@@ -58,11 +56,19 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   }
 
   /**
-   * Returns null if the server is not responding. Rejects with `AdminError` if it refuses the request. Of many queues,
-   * the status has only the worst: see `withAllQueues`.
+   * Returns null if the server is not responding. Rejects with `AdminError` if it refuses the request, and with
+   * `TooOldError` if its release is before the last. Of many queues, the status has only the worst: see `withAllQueues`.
    */
   status(timeoutMs = QUICK_MS_MAX): Promise<ServerStatus | null> {
     return this.#status('/status?queues=worst', timeoutMs);
+  }
+
+  /** The same, but returns the error for a server that is too old. */
+  statusOrTooOld(): Promise<ServerStatus | TooOldError | null> {
+    return this.status().catch((error: unknown) => {
+      if (error instanceof TooOldError) return error;
+      throw error;
+    });
   }
 
   /** The server's host name, if the last request has failed to resolve it; otherwise null. */
@@ -78,7 +84,9 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   async #status(path: string, timeoutMs: number): Promise<ServerStatus | null> {
     try {
       // `openAdmin` has sent a ServerStatus.
-      return (await this.#request({ method: 'GET', path, timeoutMs }, null)) as ServerStatus;
+      const status = (await this.#request({ method: 'GET', path, timeoutMs }, null)) as ServerStatus;
+      if (isOlderRelease(status.version, LAST_RELEASE)) throw new TooOldError(status.server, status.version);
+      return status;
     } catch (error) {
       if (error instanceof AdminError && error.code === 'LS_ADMIN_SILENT') return null;
       throw error;
@@ -105,7 +113,6 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     return parseEvents(result.text);
   }
 
-  /** Rejects with `AdminError` LS_ADMIN_OLD if the server is too old. */
   async get<P extends PathOf<O, 'GET'>>(
     path: P,
     query?: ApiQuery<O[`GET ${P}`]>,
@@ -121,14 +128,12 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     {
       timeoutMs = COMMAND_MS_MAX + (this.#target.endMs ?? 0),
       batch = null,
-      ifOld,
       query,
     }: CallOptions & Readonly<{ query?: ApiQuery<O[`POST ${P}`]> }> = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
     const found = await this.#request(
       { method: 'POST', path: path + queryText(query), timeoutMs, batch },
       body,
-      ifOld,
     );
     return found as ApiResponseBody<O[`POST ${P}`]['responseSchema']>; // As above.
   }
@@ -169,19 +174,19 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     return this.#throwHttpError(response.statusCode ?? 0, parseJson(await readResponseText(response)));
   }
 
-  async #request(spec: AdminRequest, body: unknown, ifOld?: string): Promise<unknown> {
+  async #request(spec: AdminRequest, body: unknown): Promise<unknown> {
     const { status, result } = await this.#fetch(spec, body);
     if (Reflect.get(Object(result), 'code') === FORMAT_REFUSAL)
       return {
         kind: 'refused',
         code: 'LS_ADMIN_OLD',
-        why: adminErrors.LS_ADMIN_OLD(this.address, FINISH_UPGRADE),
+        why: adminErrors.LS_ADMIN_OLD(this.address),
       };
-    return status < 400 ? result : this.#throwHttpError(status, result, ifOld);
+    return status < 400 ? result : this.#throwHttpError(status, result);
   }
 
-  #throwHttpError(status: number, result: unknown, ifOld = 'upgrade that server'): never {
-    if (status === 404) throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(this.address, ifOld));
+  #throwHttpError(status: number, result: unknown): never {
+    if (status === 404) throw new AdminError('LS_ADMIN_OLD', adminErrors.LS_ADMIN_OLD(this.address));
     const why =
       typeof result === 'object' && result !== null && 'why' in result
         ? String(result.why)

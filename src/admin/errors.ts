@@ -1,5 +1,5 @@
 /** Defines the errors of the admin API, for servers and clients. */
-import { CodedError } from '../base/index.ts';
+import { CodedError, LAST_RELEASE, type ServerName } from '../base/index.ts';
 
 export const adminErrors = {
   LS_ADMIN_PORT: (address: string, why: string) =>
@@ -22,8 +22,10 @@ export const adminErrors = {
     `the proxy at ${address} has passed this request on without TLS. Let it connect with https://, or add its address to web.proxies if the network in between is private`,
   LS_ADMIN_NO_TLS: (address: string) =>
     `no request was sent to ${address}, because it does not answer with TLS, so another program has this port. Stop that program, or check admin.port and peer.adminPort`,
-  LS_ADMIN_OLD: (address: string, todo: string) =>
-    `${address} runs an older release that does not support this: ${todo}`,
+  LS_ADMIN_OLD: (address: string) =>
+    `${address} runs another release, which does not support this. Finish the upgrade, so that this command and both servers have the same release`,
+  LS_ADMIN_TOO_OLD: (server: ServerName, release: string) =>
+    `the ${server} runs release ${release}, and this release works only with servers of ${LAST_RELEASE} or later. To keep the pair in service, install ${LAST_RELEASE} and upgrade to that first. Otherwise stop both servers with \`lockstep stop\`, the standby first, and then start them again`,
   LS_ADMIN_ROLE: (name: string, role: string, wanted: string) =>
     `${name} has the role ${role}, but this requires ${wanted}`,
   LS_ADMIN_GRANT: (name: string, grant: string, queue: string) =>
@@ -60,6 +62,18 @@ export type AdminErrorCode = keyof typeof adminErrors;
 
 export class AdminError extends CodedError<AdminErrorCode> {
   override name = 'AdminError';
+}
+
+/** The server runs a release before the last, so its status can't be read. It can still be stopped. */
+export class TooOldError extends AdminError {
+  readonly server: ServerName;
+  readonly release: string;
+
+  constructor(server: ServerName, release: string) {
+    super('LS_ADMIN_TOO_OLD', adminErrors.LS_ADMIN_TOO_OLD(server, release));
+    this.server = server;
+    this.release = release;
+  }
 }
 
 /** The server did not answer a request that it may have received. */

@@ -21,7 +21,7 @@ export {
   type ConfigurationFiles,
   type ConfigurationSource,
 } from './peer-configuration.ts';
-export { AdminError, InterruptedRequestError, adminErrors } from './errors.ts';
+export { AdminError, InterruptedRequestError, TooOldError, adminErrors } from './errors.ts';
 export { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 export { METRICS, type MetricsSnapshot } from './metrics.ts';
 export { metricsText } from './metrics-text.ts';

@@ -38,28 +38,27 @@ export type ServerStatus = ReportedStatus &
     queuedMessages: number;
     version: string;
     pid: number;
-    /** The name of its machine. Absent in older releases. */
-    host?: string;
-    /** True if the server is restarted automatically after a crash. Absent in older releases. */
-    isStartedAgain?: boolean;
-    /** Why a stop of this server would end the service. Absent if it would not, and in older releases. */
+    /** The name of its machine. */
+    host: string;
+    /** True if the server is restarted automatically after a crash. */
+    isStartedAgain: boolean;
+    /** Why a stop of this server would end the service. Absent if it would not. */
     costOfStop?: string;
     store: Readonly<{ path: string; storeId: string }>;
-    /** The disk of the store, in bytes. Absent if the system does not report it, and in older releases. */
+    /** The disk of the store, in bytes. Absent if the system does not report it. */
     disk?: Readonly<{ free: number; size: number }>;
     /**
      * How this server took over from the other one: when it started to accept clients, how long no server was
      * active before that, and how many clients there were then (null if not known). Absent if it is not active or
-     * has not taken over, and in older releases.
+     * has not taken over.
      */
     lastTakeover?: Readonly<{ at: number; unservedMs: number; clientsBefore: number | null }>;
-    /** Absent in older releases. */
-    listeners?: readonly ListenerAddresses[];
-    /** When this server recorded its last event. Absent before the first, and in older releases. */
+    listeners: readonly ListenerAddresses[];
+    /** When this server recorded its last event. Absent before the first. */
     lastEventAt?: number;
     /**
      * What this server waits for outside of its store: a path, or a name that is looked up. `since`: wall-clock
-     * milliseconds. Absent while all respond, and in older releases.
+     * milliseconds. Absent while all respond.
      */
     notResponding?: readonly Readonly<{ what: string; since: number }>[];
     /** Absent if the profile has none. */
@@ -72,18 +71,16 @@ export type ServerStatus = ReportedStatus &
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
     sessionQueues?: SessionQueuesReport;
-    /** Missing messages about which an operator must decide. Absent if there are none, and in older releases. */
+    /** Missing messages about which an operator must decide. Absent if there are none. */
     salvage?: readonly SalvageReport[];
-    /** Absent in older releases. */
-    integrity?: IntegrityReport;
-    /** When each open problem started, by its subject. Absent in older releases. */
-    problemsSince?: Readonly<Record<string, number>>;
-    /** Why AMQP clients are not served yet. Absent if they are, and in older releases. */
+    integrity: IntegrityReport;
+    /** When each open problem started, by its subject. */
+    problemsSince: Readonly<Record<string, number>>;
+    /** Why AMQP clients are not served yet. Absent if they are. */
     amqpWaits?: string;
     /** Some of the clients that are not read, because too many of their messages wait. */
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
-    /** Absent in older releases. */
-    memory?: MemoryReport;
+    memory: MemoryReport;
     /** The limits of the pair that are nearly reached. Only on the active server. */
     limits?: readonly LimitReport[];
     xaBranches?: BranchReport;
@@ -95,7 +92,7 @@ export type ServerStatus = ReportedStatus &
     registryFailure?: string;
     /** The triggers with an alert that this server could not send yet. */
     unsentAlerts?: readonly Readonly<{ trigger: string; why: string }>[];
-    /** The certificate for clients that expires first. Absent without TLS, and in older releases. */
+    /** The certificate for clients that expires first. Absent without TLS. */
     certificate?: Readonly<{ file: string; until: number }>;
     changedCertificate?: ChangedFile;
     failedChecks?: readonly FailedCheck[];
@@ -103,9 +100,9 @@ export type ServerStatus = ReportedStatus &
     unready?: readonly Unready[];
     /** Absent without a directory. */
     ldap?: Readonly<{ state: 'up' | 'degraded' | 'down'; why: string; isLate?: boolean }>;
-    /** Absent if the file, this server and the other one agree, and in older releases. */
+    /** Absent if the file, this server and the other one agree. */
     profile?: ProfileReport;
-    /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */
+    /** The time (ms) by which forwards and queues are dated. Absent without them. */
     pairTime?: number;
     /** Absent if the profile has none. */
     repositories?: readonly RepositorySummary[];

@@ -1,6 +1,6 @@
 /** Finds out whether a server is active after the other one has stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isServing, type ServerStatus } from '../admin/index.ts';
+import { isServing, TooOldError, type ServerStatus } from '../admin/index.ts';
 import { otherServer } from '../base/index.ts';
 import { obstacleOf } from '../core/verdict/index.ts';
 import type { Profile } from '../profile/index.ts';
@@ -23,6 +23,7 @@ export async function describeRemainingServer(
 ): Promise<string> {
   const other = otherServer(server);
   const status = await settledStatus(peer, profile?.timing);
+  if (status instanceof TooOldError) return `${other} is still running, with release ${status.release}`;
   if (status !== null) {
     if (isServing(status)) return `${other} is active (${status.state})`;
     const { why, todo } = obstacleOf(status);
@@ -38,13 +39,20 @@ export async function describeRemainingServer(
 }
 
 /** ACTIVE is no result yet: that server must still remove the stopped one from the record, which can fail. */
-async function settledStatus(peer: ServerClient, timing?: Profile['timing']): Promise<ServerStatus | null> {
+async function settledStatus(
+  peer: ServerClient,
+  timing?: Profile['timing'],
+): Promise<ServerStatus | TooOldError | null> {
   const startedAt = performance.now();
   const shrinkMs =
     timing === undefined ? SHRINK_MS_USUAL : timing.peerTimeout + timing.shrinkTimeout + timing.keeperTimeout;
   while (true) {
-    const status = await statusOf(peer);
-    if (status === null || (isServing(status) && status.state !== 'ACTIVE' && status.lock.isHeld))
+    const status = await peer.statusOrTooOld().catch(() => null);
+    if (
+      status === null ||
+      status instanceof TooOldError ||
+      (isServing(status) && status.state !== 'ACTIVE' && status.lock.isHeld)
+    )
       return status;
     if (performance.now() - startedAt >= (status.state === 'WAITING' ? TAKEOVER_MS : shrinkMs)) return status;
     await sleep(POLL_MS);

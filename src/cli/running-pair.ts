@@ -48,7 +48,7 @@ async function reachingClients(saved: Profile, started: Profile): Promise<Server
 
 async function responds(profile: Profile, side: keyof Servers): Promise<boolean> {
   const client = savedClientsOf(profile)[side];
-  const status = await client.status().catch(() => null);
+  const status = await client.statusOrTooOld().catch(() => null);
   return status?.server === (side === 'own' ? profile.server : otherServer(profile.server));
 }
 

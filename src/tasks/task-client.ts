@@ -112,7 +112,7 @@ export type CommandEnd<Report> = Readonly<
 >;
 
 /**
- * Follows a command that another route has started with `task=yes`. An earlier release has run it in that request.
+ * Follows a command that another route has started with `task=yes`.
  * `isAtomic`: it removes all its messages or none.
  */
 export async function followCommand<Report extends Readonly<{ kind: 'done'; task?: string | undefined }>>(

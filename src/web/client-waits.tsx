@@ -1,7 +1,6 @@
 /** How long the connected clients would wait after a power cut, for the pages Now and Clients. */
 import type { JSX } from 'preact';
-import type { ResponseTo } from './responses.ts';
-import { get, ApiError } from './api.ts';
+import { get } from './api.ts';
 import { withInstanceHint } from './instance-hint.ts';
 import { Card } from './components/index.ts';
 import { activeServer } from './state.ts';
@@ -10,16 +9,13 @@ import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
 /** The route of the list of clients that would notice a power cut late. */
 export const SLOW_CLIENTS = 'clients//slow';
 
-/** Returns null if the active server's release is older. */
-const fetchWaits = (): Promise<ResponseTo<'GET /client-waits'> | null> =>
-  get('/client-waits', { on: 'active' }).catch((error: unknown) => {
-    if (error instanceof ApiError && error.code === 'LS_ADMIN_OLD') return null;
-    throw error;
-  });
-
 /** Null if no client is connected. `isBrief`: leaves out the remedies. */
 export function ClientWaitsCard({ isBrief = false }: Readonly<{ isBrief?: boolean }>): JSX.Element | null {
-  const { data, isStale } = usePolling(activeServer.value ?? '', fetchWaits, SLOW_POLL_MS);
+  const { data, isStale } = usePolling(
+    activeServer.value ?? '',
+    () => get('/client-waits', { on: 'active' }),
+    SLOW_POLL_MS,
+  );
   if (data === null || data.clients === 0) return null;
   const link = <a href={`#${SLOW_CLIENTS}`}>{isBrief ? 'slow clients and remedy' : 'slow clients'}</a>;
   return (

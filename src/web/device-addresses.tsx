@@ -6,7 +6,7 @@ import { isStale, latestPair, type PairResponse } from './state.ts';
 
 const LOOPBACK = /^\w+:\/\/(127\.|localhost:|\[::1\])/;
 
-/** Null if no server reports its listeners, as in older releases. */
+/** Null if no listener is known. */
 export function DeviceAddressesCard(): JSX.Element | null {
   const pair = latestPair.value;
   const listeners = pair?.[pair.from]?.listeners ?? [];

@@ -57,7 +57,7 @@ export function NamedQueuesCard({
   );
 }
 
-/** A standby and an older release don't have every number. */
+/** A standby does not have every number. */
 export const knownText = (value: number | undefined, text = countText): string =>
   value === undefined ? '–' : text(value);
 

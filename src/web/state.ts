@@ -21,11 +21,9 @@ export const now = signal(Date.now());
 /** True if `latestPair` is more than two seconds old, and so may be out of date. */
 export const isStale = computed(() => now.value - receivedAt.value > 2_000);
 
-/** Changes with each event, so the history is asked for only then. Older releases only show a new verdict. */
+/** Changes with each event, so the history is asked for only then. */
 export const historyKey = computed(() =>
-  [latestPair.value?.verdict.word, ...SERVERS.map((server) => latestPair.value?.[server]?.lastEventAt)].join(
-    ' ',
-  ),
+  SERVERS.map((server) => latestPair.value?.[server]?.lastEventAt).join(' '),
 );
 /** Some events are written late. */
 export const HISTORY_MS = 60_000;

@@ -146,7 +146,7 @@ export async function sendToActive<T extends Readonly<{ kind: string; code?: str
 const hasCount = (report: object): boolean =>
   !('task' in report) && ['messages', 'deleted'].some((key) => typeof Reflect.get(report, key) === 'number');
 
-/** Errors after which the other server is asked: this one is not responding, or runs an older release. */
+/** Errors after which the other server is asked: this one is not running there, or runs another release. */
 const UNAVAILABLE_CODES: readonly string[] = ['LS_ADMIN_SILENT', 'LS_ADMIN_OLD', 'LS_ADMIN_NO_TLS'];
 
 /**

@@ -42,7 +42,6 @@ const AMQP_FLAG = [
   false,
 ] as const;
 
-/** An older release refuses the field `protocol`. */
 const named = (clientId: string, { amqp }: NamedOptions): Readonly<{ clientId: string; protocol?: 'amqp' }> =>
   amqp ? { clientId, protocol: 'amqp' } : { clientId };
 
@@ -80,15 +79,6 @@ export function addClientsCommand(
         ...query,
         slowFailover: slowFailover ? 'yes' : null,
       });
-      // An older release ignores the filter.
-      if (slowFailover && page.waits === undefined)
-        throw new AdminError(
-          'LS_ADMIN_OLD',
-          adminErrors.LS_ADMIN_OLD(
-            `the ${page.isServing ? 'active ' : ''}server`,
-            'upgrade it, or omit --slow-failover',
-          ),
-        );
       if (json) return console.log(jsonText(page));
       if (page.clients.length === 0)
         console.log(slowFailover ? noSlowClientsText(page) : 'no sessions found');

@@ -59,7 +59,7 @@ async function reach(flags: RemoteFlags): Promise<NamedServers> {
     ({ found, silence } = await identify({ own, peer }));
   const [best, other] = found;
   if (best === undefined) throw new AdminError('LS_ADMIN_SILENT', silence);
-  const { server, pairName = other?.pairName ?? 'pair', isFirst } = best;
+  const { server, pairName, isFirst } = best;
   if ((other?.pairName ?? pairName) !== pairName)
     throwUsageError(`--servers names two pairs, ${pairName} and ${other?.pairName}`);
   // A floating address leads to the same server as its own.

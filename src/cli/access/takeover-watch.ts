@@ -1,21 +1,15 @@
 /** Ends the wait for a server that has lost power or is frozen, as soon as the other one is active. */
-import { AdminError } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import type { Servers } from '../running-pair.ts';
 import type { ServerClient } from '../target-options.ts';
 
 const CHECK_MS = 1_000;
 
-/** `pairName`: undefined from releases before 0.6.0. */
-type Identity = Readonly<{ server: ServerName; pairName: string | undefined; isActive: boolean }>;
+type Identity = Readonly<{ server: ServerName; pairName: string; isActive: boolean }>;
 
 /** Works with every role. */
 export async function identityOf(client: ServerClient): Promise<Identity> {
-  const { from, pair, state } = await client.get('/whoami').catch(async (error: unknown) => {
-    if (!(error instanceof AdminError) || error.code !== 'LS_ADMIN_OLD') throw error;
-    const status = await client.get('/status', { queues: 'worst' });
-    return { from: status.server, pair: undefined, state: status.state };
-  });
+  const { from, pair, state } = await client.get('/whoami');
   return { server: from, pairName: pair, isActive: /^(ACTIVE|STANDALONE)/.test(state) };
 }
 

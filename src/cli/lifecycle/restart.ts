@@ -37,8 +37,6 @@ export const RESTART_MS_MAX = 300_000;
 
 type RestartOptions = TargetOptions & Readonly<{ why: string; for: number; anyway: boolean }>;
 
-const IF_OLD = 'stop it with `lockstep stop` and start it as before; it then runs the installed release';
-
 export function addRestartCommand(program: Command): void {
   serverCommand(program, 'restart', 'restart a server and wait until the pair is protected again')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
@@ -80,7 +78,7 @@ export async function restartServer(
   const { pid } = await own.post(
     '/restart',
     { why: options.why, isChecked: isHere || options.anyway },
-    { timeoutMs: before === null ? QUICK_MS_MAX : options.for + QUICK_MS_MAX, ifOld: IF_OLD },
+    { timeoutMs: before === null ? QUICK_MS_MAX : options.for + QUICK_MS_MAX },
   );
   const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
   const isInTime = (): boolean => performance.now() - startedAt < options.for;

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
-import { AdminError, adminErrors, QUICK_MS_MAX } from '../../admin/index.ts';
+import { AdminError, adminErrors, QUICK_MS_MAX, TooOldError } from '../../admin/index.ts';
 import { type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { serviceStopMsMax } from '../../profile/index.ts';
@@ -39,10 +39,14 @@ export function addStopCommand(program: Command): void {
       if (waiting !== null) return terminate(server, waiting.pid);
       const servers = await serversOf(server, options);
       const { own, peer, profile } = servers;
-      const status = await own.status();
+      const found = await own.statusOrTooOld();
       // A server that is only slow would still get the command.
-      if (status === null && options.ifSafe) throw uncheckedError(own);
-      const cost = status === null ? null : costOfStop(status, await statusOf(peer));
+      if (found === null && options.ifSafe) throw uncheckedError(own);
+      const status = found instanceof TooOldError ? null : found;
+      const cost =
+        found instanceof TooOldError
+          ? `possibly no server is active once ${server} has stopped, because its release, ${found.release}, is too old to check that`
+          : found && costOfStop(found, await statusOf(peer));
       await guardStop('stop', cost, whenStopIsUnsafe(options));
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
@@ -80,7 +84,7 @@ type StopWait = Readonly<{
 /** Waits until the process has ended or, on another machine, until its admin port is closed. */
 async function waitUntilStopped({ server, pid, isLocal, own, secondsMax }: StopWait): Promise<void> {
   for (let waited = 0; waited < secondsMax * 1000; waited += POLL_MS) {
-    const isAlive = isLocal ? isRunning(pid) : (await own.status()) !== null;
+    const isAlive = isLocal ? isRunning(pid) : (await own.statusOrTooOld()) !== null;
     if (!isAlive) return;
     await sleep(POLL_MS);
   }

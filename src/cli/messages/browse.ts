@@ -15,13 +15,7 @@ import { serverCommand, type BodyOf, type ResponseOf, type TargetOptions } from 
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { parseMessageNumber } from '../terminal/message-numbers.ts';
-import {
-  conditionsOf,
-  hasConditions,
-  serversForNewConditions,
-  withConditions,
-  type ConditionFlags,
-} from './condition-flags.ts';
+import { conditionsOf, hasConditions, withConditions, type ConditionFlags } from './condition-flags.ts';
 
 type Where = Pick<BodyOf<'POST /browse'>, 'source' | 'name'>;
 type Page = Omit<Extract<ResponseOf<'POST /browse'>, { kind: 'done' }>, 'kind'>;
@@ -106,11 +100,10 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Joins as many pages as `count` needs. Returns null if the server refused, after printing the reason. */
 async function fetchMessages(
-  given: Servers,
+  servers: Servers,
   where: Where,
   { from = 0, count, ...flags }: ConditionFlags & Pick<BrowseFlags, 'from' | 'count'>,
 ): Promise<Page | null> {
-  const servers = hasConditions(flags) ? await serversForNewConditions(given) : given;
   let all: Page = { messages: [], next: from, total: 0 };
   while (all.next !== null && all.messages.length < count) {
     const body = {

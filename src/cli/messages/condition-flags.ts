@@ -1,8 +1,5 @@
 /** Defines the flags by which all commands choose queued messages. */
 import { InvalidArgumentError, type Command } from 'commander';
-import { AdminError, adminErrors } from '../../admin/index.ts';
-import { readFromActive, type Servers } from '../access/active-server.ts';
-import { identityOf } from '../access/takeover-watch.ts';
 import { parseCertainTimeSpan, parseTimeSpan } from '../terminal/duration.ts';
 
 /** The ages are already points in time, so that a count and its change mean the same messages. */
@@ -51,17 +48,3 @@ export const conditionsOf = ({ id, selector, text, anywhere, olderThan, newerTha
 
 export const hasConditions = (flags: ConditionFlags): boolean =>
   Object.values(conditionsOf(flags)).some((value) => value !== undefined);
-
-/** Puts the active server first, and rejects if it is too old. It would only say that the request is not valid, even as the standby. */
-export async function serversForNewConditions({ own, peer }: Servers): Promise<Servers> {
-  const { client, pairName } = await readFromActive({ own, peer }, async (one) => {
-    const identity = await identityOf(one);
-    return { ...identity, isServing: identity.isActive, client: one };
-  });
-  if (pairName === undefined)
-    throw new AdminError(
-      'LS_ADMIN_OLD',
-      adminErrors.LS_ADMIN_OLD(client.address, 'upgrade that server to choose messages in this way'),
-    );
-  return { own: client, peer: client === own ? peer : own };
-}

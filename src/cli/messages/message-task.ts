@@ -50,7 +50,7 @@ export async function runTask(
   );
 }
 
-/** The query that makes a task of a command. An earlier release ignores it, and responds when the command is done. */
+/** The query that makes a task of a command. */
 export const AS_TASK = { task: 'yes' } as const;
 
 type CommandReport = Readonly<{ kind: 'done'; messages: number; task?: string | undefined }>;

@@ -136,29 +136,16 @@ async function deleteMatching(filter: string, flags: Flags & Readonly<{ yes: boo
       { flag: '--yes', isConfirmed: false },
     );
   }
-  // An earlier release runs no task, and responds every few seconds with the place to continue.
-  for (let deleted = 0, after: string | undefined; ;) {
-    const part = await runCommand<Deletion>(servers, async (client) => {
-      const response = await client.post('/retained-deletion', { filter, after }, { query: AS_TASK });
-      return response.kind === 'done' ? { ...response, messages: response.deleted } : response;
-    });
-    if (part === null) {
-      if (deleted > 0)
-        console.error(
-          `The deletion was interrupted after at least ${countWithNoun(deleted, 'message')}. Run it again to delete the rest.`,
-        );
-      return;
-    }
-    deleted += part.messages;
-    if (part.stopped !== undefined) {
-      const prefix = atLeast(part);
-      console.log(flags.json ? jsonText({ deleted, isExact: prefix === '' }) : deletedText(deleted, prefix));
-      return reportStop(part);
-    }
-    if (part.next === null) return printDeleted(filter, deleted, flags.json);
-    after = part.next;
-    console.error(`${countText(deleted)} deleted so far …`);
-  }
+  const report = await runCommand<Deletion>(servers, async (client) => {
+    const response = await client.post('/retained-deletion', { filter }, { query: AS_TASK });
+    return response.kind === 'done' ? { ...response, messages: response.deleted } : response;
+  });
+  if (report === null) return;
+  const deleted = report.messages;
+  if (report.stopped === undefined) return printDeleted(filter, deleted, flags.json);
+  const prefix = atLeast(report);
+  console.log(flags.json ? jsonText({ deleted, isExact: prefix === '' }) : deletedText(deleted, prefix));
+  reportStop(report);
 }
 
 const deletedText = (count: number, prefix = ''): string =>

@@ -4,12 +4,7 @@ import { deadLetterQueueOf, sourceQueueOf, countWithNoun } from '../../base/inde
 import type { Servers } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  conditionsOf,
-  serversForNewConditions,
-  withConditions,
-  type ConditionFlags,
-} from '../messages/condition-flags.ts';
+import { conditionsOf, withConditions, type ConditionFlags } from '../messages/condition-flags.ts';
 import type { Progress } from '../messages/message-task.ts';
 import {
   collectMessageNumbers,
@@ -67,13 +62,6 @@ export const choiceOf = (
   ...conditionsOf(flags),
   ...{ from, before, count },
 });
-
-export async function serversForChoice(flags: ChoiceFlags): Promise<Servers> {
-  const servers = await serversOf(flags.on, flags);
-  return (flags.anywhere ?? flags.olderThan ?? flags.newerThan) === undefined
-    ? servers
-    : serversForNewConditions(servers);
-}
 
 export const chosenText = (count: number, { deadLetters }: ChoiceFlags): string =>
   countWithNoun(count, deadLetters ? 'dead letter' : 'message');

@@ -12,14 +12,7 @@ import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { createPrivateFile, renameDurably, platform } from '../../io/platform/index.ts';
 import { jsonForOutput } from '../terminal/json-text.ts';
-import {
-  choiceOf,
-  chosenText,
-  reportMissing,
-  withChoice,
-  serversForChoice,
-  type ChoiceFlags,
-} from './message-choice.ts';
+import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
 import { type QueueFlags } from './queue-requests.ts';
 
 type ExportFlags = ChoiceFlags & Readonly<{ file?: string }>;
@@ -45,7 +38,7 @@ export function addFileCommands(group: Command): void {
 
 async function exportMessages(name: string, numbers: number[], flags: ExportFlags): Promise<void> {
   const { file = '-' } = flags;
-  const servers = await serversForChoice(flags);
+  const servers = await serversOf(flags.on, flags);
   const run: Export = (write) =>
     runTask(
       servers,

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { sourceQueueOf, countText, countWithNoun, type PayloadFormat } from '../../base/index.ts';
 import { familyPlaces } from '../../core/verdict/index.ts';
+import { serversOf } from '../access/servers.ts';
 import type { Servers } from '../access/active-server.ts';
 import { printBrowsed } from '../messages/browse.ts';
 import { reportStop, runTask, type Progress } from '../messages/message-task.ts';
@@ -9,14 +10,7 @@ import { ownServerCommand } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { payloadFormatOption } from '../terminal/message-lines.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import {
-  choiceOf,
-  chosenText,
-  reportMissing,
-  serversForChoice,
-  withChoice,
-  type ChoiceFlags,
-} from './message-choice.ts';
+import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
 import { fetchQueues, rowIn, type QueuesPage } from './queue-requests.ts';
 
 type FindFlags = ChoiceFlags & Readonly<{ count: number; format: PayloadFormat; json: boolean }>;
@@ -67,7 +61,7 @@ function search(
 async function findInQueue(name: string, numbers: number[], flags: FindFlags): Promise<void> {
   const messages: Found[] = [];
   const choice = choiceOf(name, numbers, flags);
-  const last = await search(await serversForChoice(flags), choice, flags, messages);
+  const last = await search(await serversOf(flags.on, flags), choice, flags, messages);
   if (last?.search === undefined) return;
   const { checked, total, before } = last.search;
   const hasMore = last.stopped !== undefined || (last.messages === flags.count && last.next < before);
@@ -88,7 +82,7 @@ async function findInFamily(typed: string, page: QueuesPage, flags: FindFlags): 
   const pattern = sourceQueueOf(typed);
   const { queues, places } = familyPlaces(page.queues, pattern);
   if (queues === 0) return void rowIn(page, typed);
-  const servers = await serversForChoice(flags);
+  const servers = await serversOf(flags.on, flags);
   const messages: Found[] = [];
   let [found, checked, isComplete] = [0, 0, true];
   for (const { name } of places.filter(

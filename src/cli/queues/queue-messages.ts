@@ -1,6 +1,7 @@
 /** Adds the commands `move`, `copy` and `remove`, for single messages of a queue. */
 import type { Command } from 'commander';
 import { countWithNoun, isDeadLetterQueue } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
 import { nullIfUnavailable } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { hasConditions } from '../messages/condition-flags.ts';
@@ -8,14 +9,7 @@ import { reportStop, runTask, atLeast, type Progress } from '../messages/message
 import { ownServerCommand } from '../target-options.ts';
 import { reportHeldMessages } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import {
-  choiceOf,
-  chosenText,
-  reportMissing,
-  withChoice,
-  serversForChoice,
-  type ChoiceFlags,
-} from './message-choice.ts';
+import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
 import { confirm, confirmRepeats, fetchQueues, rowIn, YES, type QueueFlags } from './queue-requests.ts';
 
 type ChangeFlags = ChoiceFlags & Readonly<{ to?: string; all: boolean }>;
@@ -71,7 +65,7 @@ export async function changeMessages(
   { does, did, what }: Readonly<{ does: string | null; did: string; what: string }> = CHANGES[type],
 ): Promise<void> {
   const { to = '' } = flags;
-  const [servers, choice] = [await serversForChoice(flags), choiceOf(name, numbers, flags)];
+  const [servers, choice] = [await serversOf(flags.on, flags), choiceOf(name, numbers, flags)];
   const row = type === 'delete' || isDeadLetterQueue(to) ? undefined : rowIn(await fetchQueues(flags), to);
   if (row === null) return;
   const isReturn = type === 'move' && name === to && row?.deadLetterQueue === to;

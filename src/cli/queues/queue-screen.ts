@@ -9,7 +9,7 @@ type Clients = NonNullable<QueuesPage['clients']>;
 /** A longer name does not widen the column for the others. */
 const NAME_WIDTH_MAX = 40;
 
-/** An older release does not have every number. */
+/** A standby does not have every number. */
 const known = (value: number | undefined, text = countText): string =>
   value === undefined ? '-' : text(value);
 
@@ -51,7 +51,7 @@ export function queueTable(rows: readonly QueueRow[], now: number, isServing = t
   });
 }
 
-/** Empty for an older release. */
+/** Empty on a standby. */
 export function flowLines(row: QueueRow, now: number): string[] {
   const {
     ready,

@@ -39,11 +39,9 @@ export function collectSettingKeys(
   return [...before, key];
 }
 
-/** Older releases have fewer settings, and no sources. */
 export const settingLines = (details: NonNullable<QueuesPage['details']>): string[] =>
-  QUEUE_SETTING_KEYS.flatMap((key) => {
-    const [value, source = ''] = [details[key], details.sources?.[key]];
-    if (value === undefined) return [];
+  QUEUE_SETTING_KEYS.map((key) => {
+    const [value, source = ''] = [details[key], details.sources[key]];
     const from = source === '' || source === 'default' ? source : `from ${stripUnprintable(source)}`;
     return `setting      ${key.padEnd(21)} ${queueSettingText(key, value).padEnd(11)} ${from}`.trimEnd();
   });

@@ -124,16 +124,11 @@ async function returnDeadLetters(typed: string, numbers: number[], flags: Choice
 
 const browseCommand = (name: string): string => `lockstep queue browse ${quoteClientId(name)} --dead-letters`;
 
-/** Sorts and filters here, because older releases don't. */
 async function listQueues(search: string, flags: ListFlags): Promise<void> {
   const page = await fetchQueues(flags, null, flags.shared ? { shared: 'yes' } : {});
-  const now = page.pairTime ?? Date.now();
+  const now = page.pairTime;
   warnOfStandby(page, flags);
-  if (flags.stalled && page.queues.some(({ state, stall }) => state !== 'waits' && stall === undefined))
-    console.error(
-      'warning: --stalled has no effect, because it needs an active server with release 0.5.0 or later',
-    );
-  // An older release does not say which queues are moving, so none is left out.
+  // A standby does not know which queues are moving, so none is left out.
   const found = page.queues.filter(
     ({ name, stall }) => isQueueFound(name, search) && !(flags.stalled && stall === null),
   );
@@ -142,26 +137,20 @@ async function listQueues(search: string, flags: ListFlags): Promise<void> {
   else if (page.queues.length === 0)
     console.log('there are no queues; `lockstep queue create <name>` creates one');
   else if (queues.length === 0) console.log(`none of ${countWithNoun(page.queues.length, 'queue')} matches`);
-  else
-    for (const line of queueTable(
-      queues.map((row) => withReason(row, page)),
-      now,
-      page.isServing,
-    ))
-      console.log(line);
+  else for (const line of queueTable(queues, now, page.isServing)) console.log(line);
 }
 
 async function showQueue(name: string, flags: Json): Promise<void> {
   const page = await fetchQueues(flags, name, { only: 'yes', shared: 'yes' });
   if (listedName(page, name) !== name) return showQueue(sourceQueueOf(name), flags);
-  const { details, clients, pairTime: now = Date.now() } = page;
+  const { details, clients, pairTime: now } = page;
   const row = rowIn(page, name);
   if (flags.json) return console.log(jsonText(row === null ? null : { ...row, details, clients }));
   if (row === null) return;
   warnOfStandby(page, flags);
-  const readers = details?.readers.filter(({ isConnected }) => clients === undefined || !isConnected) ?? [];
+  const readers = details?.readers.filter(({ isConnected }) => !isConnected) ?? [];
   const lines = [
-    `${quoteClientId(name)}  ${stripUnprintable(queueText({ ...withReason(row, page), stall: null }, page.isServing))}`,
+    `${quoteClientId(name)}  ${stripUnprintable(queueText({ ...row, stall: null }, page.isServing))}`,
     ...flowLines(row, now),
     ...(clients ? clientLines(clients, now) : []),
     ...(details ? detailLines({ ...details, readers }, row) : []),
@@ -173,10 +162,6 @@ function warnOfStandby({ isServing }: QueuesPage, { json }: Json): void {
   if (!isServing && !json)
     console.error('warning: no active server was reached, so consumers, rates and reasons are unknown');
 }
-
-/** Older releases give the reason only once for all queues. */
-const withReason = (row: Row, { whyNot }: QueuesPage): Row =>
-  row.state === 'waits' && whyNot !== null ? { ...row, whyNot } : row;
 
 /** For example `2 queues with 12 messages and 1 dead letter; 1 full`. */
 export function queuesText(rows: readonly Row[]): string {
@@ -193,10 +178,7 @@ function detailLines(details: Details, { deadLetters, origin, name }: Row): stri
     `origin       ${queueOriginText({ name, origin }) ?? 'the profile'}`,
     ...from.map((filter) => `topics       ${quoteClientId(filter)}`),
     ...settingLines(details),
-    ...readers.map(
-      ({ clientId, isConnected }) =>
-        `consumer     ${quoteClientId(clientId)}${isConnected ? '' : ', not connected'}`,
-    ),
+    ...readers.map(({ clientId }) => `consumer     ${quoteClientId(clientId)}, not connected`),
     ...details.deadLetters.map((letter) => `dead letter  ${deadLetterLine(letter)}`),
     ...(more > 0 ? [`             and ${countWithNoun(more, 'newer dead letter')}`] : []),
   ];

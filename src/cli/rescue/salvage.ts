@@ -149,7 +149,7 @@ async function recordDecision(
     if (result.kind !== 'done') printRefusal(result);
     return result.kind === 'done';
   }
-  // If no server is active, or one of an earlier release, the item's server passes on the note later.
+  // If no server is active, the item's server passes on the note later.
   if ((await nullIfUnavailable(post))?.kind !== 'done') await markDecided(item);
   return true;
 }

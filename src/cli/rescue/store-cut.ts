@@ -14,7 +14,7 @@ import { confirmPeerIsOff } from './force-active.ts';
 type Flags = TargetOptions & Readonly<{ on: ServerName; why: string; yes: boolean; confirm?: string }>;
 
 /** The server reads the end of its journal, and then copies its whole store. */
-const CALL = { timeoutMs: 86_400_000, ifOld: 'upgrade that server' };
+const CALL = { timeoutMs: 86_400_000 };
 
 export function addStoreCutCommand(store: Command): void {
   eitherServerCommand(

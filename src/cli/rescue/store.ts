@@ -31,7 +31,7 @@ type CheckOutcome = Readonly<{ result: 'whole' | 'damaged' | 'not checked'; why:
 const POLL_MS = 200;
 const PROGRESS_MS = 10_000;
 /** Giving up reads the damaged queues once more. */
-const CALL = { timeoutMs: 600_000, ifOld: 'upgrade that server' };
+const CALL = { timeoutMs: 600_000 };
 
 export function addStoreCommand(program: Command): void {
   const store = program
@@ -92,7 +92,7 @@ const outcomeText = (server: ServerName, { result, why }: CheckOutcome): string 
 
 export async function checkStore(server: ServerName, client: ServerClient): Promise<CheckOutcome> {
   try {
-    const started = await client.post('/store-check', {}, { ifOld: CALL.ifOld });
+    const started = await client.post('/store-check', {});
     if (started.kind !== 'done') return { result: 'not checked', why: started.why };
     for (let waited = POLL_MS; ; waited += POLL_MS) {
       await sleep(POLL_MS);
@@ -113,7 +113,7 @@ export async function checkStore(server: ServerName, client: ServerClient): Prom
 
 async function giveUp(flags: Flags): Promise<void> {
   const servers = await namedServersOf(flags);
-  const read = () => readFromActive(servers, (client) => client.get('/store', {}, { ifOld: CALL.ifOld }));
+  const read = () => readFromActive(servers, (client) => client.get('/store', {}));
   let report = await read();
   if (report.damaged === null) console.error('Waiting until the whole store is checked.');
   for (; report.damaged === null; report = await read()) await sleep(POLL_MS);
@@ -121,7 +121,7 @@ async function giveUp(flags: Flags): Promise<void> {
   const isAsked = isServing && whyNotGiveUp === null;
   if (isAsked)
     await requireConfirmation(
-      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}. If the other server is away or has a release before 0.7.0, it may still have a copy: see "A damaged store" in docs/EMERGENCY.md`}. The other server then copies the active server's store.`,
+      `${damaged.length === 0 ? 'This loses no message' : `This permanently removes ${lossesText(damaged)}. If the other server is away, it may still have a copy: see "A damaged store" in docs/EMERGENCY.md`}. The other server then copies the active server's store.`,
       'giving up the damaged data',
       { flag: '--yes', isConfirmed: flags.yes },
     );
@@ -139,9 +139,7 @@ async function giveUp(flags: Flags): Promise<void> {
 async function upgrade(flags: Flags): Promise<void> {
   const servers = await namedServersOf(flags);
   const raiseFormat = await confirmFormat(servers, LATEST_FEATURE, flags);
-  const result = await sendToActive(servers, (client) =>
-    client.post('/store-upgrade', { raiseFormat }, { ifOld: CALL.ifOld }),
-  );
+  const result = await sendToActive(servers, (client) => client.post('/store-upgrade', { raiseFormat }));
   if (result.kind !== 'done') return printRefusal(result);
   console.log(
     `The stores ${raiseFormat ? 'now' : 'already'} have the format of release ${releasesOf(LATEST_FEATURE).first}.`,
@@ -150,7 +148,7 @@ async function upgrade(flags: Flags): Promise<void> {
 
 async function confirmLoss(flags: Flags): Promise<void> {
   const result = await sendToActive(await namedServersOf(flags), (client) =>
-    client.post('/store-confirm-loss', {}, { ifOld: CALL.ifOld }),
+    client.post('/store-confirm-loss', {}),
   );
   if (result.kind !== 'done') return printRefusal(result);
   console.log(

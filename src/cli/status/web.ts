@@ -9,7 +9,7 @@ export function addWebCommand(program: Command): void {
   ownServerCommand(program, 'web', 'print a link to the web console that signs you in').action(
     async ({ on, ...options }: TargetOptions & Readonly<{ on: ServerName }>) => {
       const { own } = await serversOf(on, options);
-      const { url } = await own.post('/web-link', {}, { ifOld: 'upgrade that server' });
+      const { url } = await own.post('/web-link', {});
       if (url !== null) return console.log(url);
       console.error(`lockstep: the ${on} has no web console, because web.port is 0`);
       process.exitCode = exitCode('refused');

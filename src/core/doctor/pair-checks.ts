@@ -82,7 +82,7 @@ export type DoctorReport = Readonly<{
   isQuick: boolean;
   findings: readonly ServerFinding[];
   waits: readonly FailoverEstimate[];
-  /** The longest pauses of each server that has reported them. Absent in older releases. */
+  /** The longest pauses of each server that has reported them. */
   pauses?: Readonly<Partial<Record<ServerName, Pauses>>>;
 }>;
 

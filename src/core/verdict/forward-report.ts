@@ -93,13 +93,9 @@ export function forwardText(forward: ForwardReport, now: number): string {
 
 /** Describes a full queue, lost messages, and settings that don't apply yet. */
 export function forwardNotes(forward: ForwardReport): string[] {
-  const { drops, dropped, missing } = forward;
+  const { missing } = forward;
   return [
     ...(isQueueReportFull(forward) ? ['its queue is full'] : []),
-    // Older releases report no reasons.
-    ...(drops === undefined && dropped > 0
-      ? [`${numberText(dropped)} dropped, because the queue had reached a limit`]
-      : []),
     ...queueNotes(forward, !collectsNothing(forward)),
     ...(missing === undefined ? [] : [missing]),
   ];

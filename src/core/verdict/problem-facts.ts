@@ -226,7 +226,7 @@ function* programFacts(status: ProblemStatus): Generator<ServerFact> {
     unsentAlerts = [],
   } = status;
   for (const { trigger, why } of unsentAlerts) yield { cause: 'alertUnsent', server, name: trigger, why };
-  // Forwards have this in their own status, as in earlier releases.
+  // Forwards have this in their own status.
   for (const { area, name, why } of status.unready ?? [])
     if (area === 'service' || area === 'trigger') yield { cause: `${area}Unready`, server, name, why };
   if (status.registryFailure !== undefined)

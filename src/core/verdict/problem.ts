@@ -133,8 +133,8 @@ export type Problem = Readonly<{
   name: string;
   /** Null unless only this server knows of the problem. */
   server: ServerName | null;
-  /** The main one first: see `parseCause`. Absent in older releases. */
-  causes?: readonly string[] | undefined;
+  /** The main one first: see `parseCause`. */
+  causes: readonly string[];
   severity: (typeof PROBLEM_SEVERITIES)[number];
   since: number;
   text: string;

@@ -41,21 +41,21 @@ const DROP_TEXTS = {
   selectors: 'too much work for the selectors',
 } as const;
 type DropReason = keyof typeof DROP_TEXTS;
-type LaterReason = 'abandoned' | 'deleted' | 'selectors';
-/** Older releases don't have the later reasons. */
+type AccountReason = 'abandoned' | 'deleted' | 'selectors';
+/** Only accounts and subscriptions have the last three reasons. */
 type Drops = Readonly<
-  Record<Exclude<DropReason, LaterReason>, number> & { [Reason in LaterReason]?: number | undefined }
+  Record<Exclude<DropReason, AccountReason>, number> & { [Reason in AccountReason]?: number | undefined }
 >;
 /**
  * Since the queue was created. `purged`: deleted by operators, which needs no attention. `at`: pair time (ms) of the
  * last other drop; null if there was none.
  */
-export type DropReport = Drops & Readonly<{ purged?: number | undefined; at: number | null }>;
+export type DropReport = Drops & Readonly<{ purged: number; at: number | null }>;
 
 /** The drops of all temporary queues, or those of subscriptions that have ended or are not durable. */
 export type DropAccount = Readonly<{ name: string; origin: 'subscription' | 'temporary'; drops: DropReport }>;
 
-/** What queues and forwards have in common. Absent in older releases. */
+/** What queues and forwards have in common. */
 export type QueueFacts = Readonly<{
   /** From 0 to 1. */
   fill?: number | undefined;
@@ -67,7 +67,7 @@ export type QueueFacts = Readonly<{
   burstAt?: number | undefined;
 }>;
 
-/** How the messages of a queue are moving. Only the active server knows this, and older releases don't. */
+/** How the messages of a queue are moving. Only the active server knows this. */
 export type QueueFlow = Readonly<{
   /** These three add up to the queue's messages. */
   ready: number;
@@ -93,8 +93,7 @@ export type QueueReport = QueueFacts & {
 } & Readonly<{
     name: string;
     state: 'ready' | 'waits' | 'leftOver';
-    /** Absent in older releases. */
-    origin?: 'profile' | 'operator' | 'automatic' | 'subscription' | undefined;
+    origin: 'profile' | 'operator' | 'automatic' | 'subscription';
     /** Only with `leftOver`: the servers have different `queues`. */
     mayBeInOtherProfile?: boolean | undefined;
     /** A durable subscription that collects nothing, because the rules did not allow its topic. */
@@ -119,10 +118,7 @@ const ORIGIN_TEXTS = {
 } as const;
 
 /** Returns null for a queue of the profile. */
-export function queueOriginText({
-  origin = 'profile',
-  name,
-}: Pick<QueueReport, 'origin' | 'name'>): string | null {
+export function queueOriginText({ origin, name }: Pick<QueueReport, 'origin' | 'name'>): string | null {
   if (origin === 'profile') return null;
   if (origin !== 'operator') return ORIGIN_TEXTS[origin];
   // Only the server can use # in a name.

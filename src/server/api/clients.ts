@@ -70,16 +70,11 @@ export const clientRow = z.object({
   subscriptions: z.number(),
   queuedMessages: z.number(),
   queuedBytes: z.number(),
-  isDurable: z
-    .boolean()
-    .optional()
-    .describe(
-      'The session outlives its connection. Absent in older releases, which list only such sessions.',
-    ),
+  isDurable: z.boolean().describe('The session outlives its connection.'),
   powerCut: powerCutWait
     .optional()
     .describe(
-      "The wait if the active server's machine lost power. Only for connected clients in `GET /clients`; absent in older releases.",
+      "The wait if the active server's machine lost power. Only for connected clients in `GET /clients`.",
     ),
 });
 
@@ -123,8 +118,7 @@ export const clientsEndpoint = endpoint({
     search: 'only clients with this text in their client ID, user or address; ignores case',
     sort: '`longest`: most queued messages first. `away`: longest disconnected first. `name`: by client ID; default with `search` or `all`. Otherwise, the oldest session comes first',
     all: '`yes`: include clients whose sessions end with their connections',
-    slowFailover:
-      '`yes`: only connected clients that would notice a power cut late. An older release ignores this, and its answer has no `waits`',
+    slowFailover: '`yes`: only connected clients that would notice a power cut late',
   },
   responseSchema: z.object({
     isServing: z.boolean(),
@@ -132,8 +126,7 @@ export const clientsEndpoint = endpoint({
     next: z.string().nullable().describe('Value of `after` for the next page; null on the last page.'),
     counts: z
       .object({ connected: z.number(), away: z.number() })
-      .optional()
-      .describe('Totals of all clients, regardless of the query. Absent in older releases.'),
+      .describe('Totals of all clients, regardless of the query.'),
     matches: z
       .number()
       .optional()

@@ -33,7 +33,7 @@ export const doctorEndpoint = endpoint({
     pauses: z
       .partialRecord(serverNameSchema, pauses)
       .optional()
-      .describe('The longest pauses of each server within the last `watchedMs`. Absent in older releases.'),
+      .describe('The longest pauses of each server within the last `watchedMs`.'),
   }),
   handle: ({ doctor }, { isQuick }) => doctor.examine(isQuick),
 });

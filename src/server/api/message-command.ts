@@ -10,7 +10,6 @@ import { doneResult, type AuditEntry } from './admin-endpoint.ts';
 import type { MessageTask } from './queue-message-tasks.ts';
 import { addTask, endTask } from './task-registry.ts';
 
-/** It is in the query, because an earlier release ignores it there and runs the command at once. */
 export const TASK_QUERY = {
   task: 'yes: a command that moves or deletes messages only returns `task`. `POST /queue-messages` runs and stops it, and knows its count after a takeover',
 };

@@ -24,7 +24,7 @@ const problem = z.object({
   area: z.enum(PROBLEM_AREAS),
   name: z.string().describe('Of the queue, forward, service, address or repository; otherwise empty.'),
   server: serverNameSchema.nullable().describe('Null unless it concerns only this server.'),
-  causes: listOf(z.string()).optional().describe('Its causes, the main one first. Absent in older releases.'),
+  causes: listOf(z.string()).describe('Its causes, the main one first.'),
   severity: z.enum(PROBLEM_SEVERITIES),
   since: timestamp,
   text: z.string(),
@@ -41,7 +41,7 @@ const problemsShape = {
     problem.pick({ subject: true, area: true, causes: true, text: true, todo: true, command: true }),
   )
     .optional()
-    .describe('The entries of the level `info`. Absent if there are none, and in older releases.'),
+    .describe('The entries of the level `info`. Absent if there are none.'),
 };
 
 export const pairEndpoint = endpoint({
@@ -64,8 +64,7 @@ export const pairEndpoint = endpoint({
     otherPage: z.string().nullable().describe("Address of the other server's web console."),
     open: z
       .object({ ...problemsShape, todo: z.string().describe('The next step if the pair is not protected.') })
-      .optional()
-      .describe('The open problems. Absent in older releases.'),
+      .describe('The open problems.'),
   }),
   handle: ({ statusFeed }) => statusFeed.complete(),
 });

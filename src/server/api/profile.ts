@@ -36,10 +36,7 @@ const setting = z.object({
   usual: z.string().nullable().describe('The default; null: the profile must have a value.'),
   isUsual: z.boolean(),
   isShared: z.boolean().describe('Both profiles must have the same value.'),
-  isLive: z
-    .boolean()
-    .optional()
-    .describe('A new value takes effect without a restart. Absent in older releases.'),
+  isLive: z.boolean().describe('A new value takes effect without a restart.'),
   writtenAs: z
     .string()
     .nullable()

@@ -169,7 +169,12 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
 const SUBSCRIPTION_ADVICE =
   'a durable subscription takes its settings from the profile. Add its name or a pattern to queueSettings, and run `lockstep apply`';
 
-const BACKOFF_KEYS = ['redeliveryImmediate', 'redeliveryMultiplier', 'redeliveryDelayMax', 'keepOrder'] as const;
+const BACKOFF_KEYS = [
+  'redeliveryImmediate',
+  'redeliveryMultiplier',
+  'redeliveryDelayMax',
+  'keepOrder',
+] as const;
 
 type Plan = Readonly<{ queue: DeclaredQueue; isAdopting: boolean; warnings: readonly string[] }>;
 
@@ -199,10 +204,7 @@ function planOf(
   const typed = required(queuesFrom({ [name]: parsed.options })[0], 'the queue of these options');
   const queue = server.resolver.resolve({ ...typed, origin: 'operator' });
   const warnings = [...parsed.warnings];
-  if (
-    queue.terms?.redelivery === undefined &&
-    BACKOFF_KEYS.some((key) => settings[key] !== undefined)
-  )
+  if (queue.terms?.redelivery === undefined && BACKOFF_KEYS.some((key) => settings[key] !== undefined))
     warnings.push('the settings for redelivery have no effect while redeliveryDelay is 0');
   if (
     found?.terms?.keepsExpired === true &&

@@ -17,7 +17,7 @@ const dropTotal = z.object({
   expired: z.number().describe('The expiry that the publisher set had passed.'),
   age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
   disk: z.number().describe('The disk of a server was nearly full.'),
-  purged: z.number().optional().describe('An operator has deleted it. Absent in older releases.'),
+  purged: z.number().describe('An operator has deleted it.'),
   abandoned: z.number().optional().describe('Only in `dropAccounts`: the client did not come back in time.'),
   deleted: z
     .number()

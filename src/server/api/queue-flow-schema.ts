@@ -19,7 +19,7 @@ export const queueFlowFields = {
     .number()
     .optional()
     .describe(
-      'Messages that wait for a consumer. The fields from here to `stall` are absent on the standby and in older releases.',
+      'Messages that wait for a consumer. The fields from here to `stall` are absent on the standby.',
     ),
   unacknowledged: z.number().optional(),
   inDoubt: z.number().optional().describe('Those of them that prepared XA branches have locked.'),

@@ -54,8 +54,8 @@ export const statusEndpoint = endpoint({
     peer: z.object({
       state: z.string().describe('As above, or DEAD.'),
       since: timestamp,
-      stamp: stamp.nullable().optional(),
-      heardAt: timestamp.nullable().optional().describe('When this server last heard from the other one.'),
+      stamp: stamp.nullable(),
+      heardAt: timestamp.nullable().describe('When this server last heard from the other one.'),
       missedHeartbeats: z
         .number()
         .optional()
@@ -69,7 +69,6 @@ export const statusEndpoint = endpoint({
       reliefFile: z
         .string()
         .nullable()
-        .optional()
         .describe(
           'The lock is on this file, because the file server still keeps the lock of a lost machine on `path`.',
         ),
@@ -79,6 +78,7 @@ export const statusEndpoint = endpoint({
         .optional()
         .describe("The other server can't be reached, but the share or the witness shows that it is active."),
     }),
+    isHoldingBack: z.boolean().describe('It is active, but has not answered clients for a second or longer.'),
     epoch: z.number(),
     inSync: listOf(serverNameSchema),
     isNamed: z.boolean(),
@@ -143,19 +143,19 @@ export const statusEndpoint = endpoint({
     share: z.object({
       isReachable: z.boolean(),
       recordVersion: z.number().nullable(),
-      mark: z.object({ holder: serverNameSchema, stamp, at: z.string() }).nullable().optional(),
+      mark: z.object({ holder: serverNameSchema, stamp, at: z.string() }).nullable(),
     }),
     gateway: z.object({ hasEverAnswered: z.boolean(), lastAnswered: z.boolean().nullable() }),
     looks: listOf(
       z.object({ ...unmetNeed.shape, isMet: z.boolean().nullable(), value: z.string(), at: timestamp }),
-    ).optional(),
-    peerLacks: listOf(unmetNeed).nullable().optional(),
+    ),
+    peerLacks: listOf(unmetNeed).nullable(),
     clients: z.number(),
     queuedMessages: z.number(),
     version: z.string(),
     pid: z.number(),
-    host: z.string().optional(),
-    isStartedAgain: z.boolean().optional(),
+    host: z.string(),
+    isStartedAgain: z.boolean(),
     store: z.object({ path: z.string(), storeId: z.string() }),
     disk: z
       .object({ free: z.number(), size: z.number() })
@@ -180,7 +180,7 @@ export const statusEndpoint = endpoint({
         other: z.string().nullable().describe('Its URL on the other server, if the profile names it.'),
         floating: listOf(z.string()).describe('Its URLs at floating addresses.'),
       }),
-    ).optional(),
+    ),
     lastEventAt: timestamp.optional().describe('When this server recorded its last event.'),
     notResponding: listOf(z.object({ what: z.string(), since: timestamp }))
       .optional()
@@ -242,13 +242,12 @@ export const statusEndpoint = endpoint({
       })
       .optional()
       .describe(
-        'The number of MQTT sessions with a long queue, and the three longest. The active server checks them every ten seconds, or less often with more than 100,000 sessions. Absent if its last check has found none, before its first check, and in older releases.',
+        'The number of MQTT sessions with a long queue, and the three longest. The active server checks them every ten seconds, or less often with more than 100,000 sessions. Absent if its last check has found none, and before its first check.',
       ),
     problemsSince: z
       .record(z.string(), z.number())
-      .optional()
       .describe('When each problem of `GET /problems` started, by its subject.'),
-    integrity: integritySchema.optional().describe('Absent in older releases.'),
+    integrity: integritySchema,
     salvage: listOf(salvageReportSchema)
       .optional()
       .describe(
@@ -263,32 +262,27 @@ export const statusEndpoint = endpoint({
     blockedClients: listOf(z.object({ clientId: z.string(), why: z.string() }))
       .optional()
       .describe('Up to ten clients that are not read, because too many of their messages wait.'),
-    memory: z
-      .object({
-        limit: z
-          .object({
-            bytes: z.number(),
-            source: z.enum(['machine', 'controlGroup', 'profile']),
-            heapBytes: z.number(),
-          })
-          .describe(
-            "The memory that this server may use, what sets that limit, and the limit of Node's heap.",
-          ),
-        state: z
-          .object({
-            level: z
-              .enum(MEMORY_LEVELS)
-              .describe('`full`: the active server refuses what would add to the state.'),
-            bytes: z.number(),
-            bytesMax: z.number(),
-            isStandbyLimit: z.boolean().describe('The standby has less memory, and sets `bytesMax`.'),
-            kinds: listOf(z.object({ kind: z.string(), count: z.number(), bytes: z.number() })),
-            offlineSessions: z.number(),
-          })
-          .describe('The memory that the lasting state takes, with the largest kind first.'),
-      })
-      .optional()
-      .describe('Absent in older releases.'),
+    memory: z.object({
+      limit: z
+        .object({
+          bytes: z.number(),
+          source: z.enum(['machine', 'controlGroup', 'profile']),
+          heapBytes: z.number(),
+        })
+        .describe("The memory that this server may use, what sets that limit, and the limit of Node's heap."),
+      state: z
+        .object({
+          level: z
+            .enum(MEMORY_LEVELS)
+            .describe('`full`: the active server refuses what would add to the state.'),
+          bytes: z.number(),
+          bytesMax: z.number(),
+          isStandbyLimit: z.boolean().describe('The standby has less memory, and sets `bytesMax`.'),
+          kinds: listOf(z.object({ kind: z.string(), count: z.number(), bytes: z.number() })),
+          offlineSessions: z.number(),
+        })
+        .describe('The memory that the lasting state takes, with the largest kind first.'),
+    }),
     xaBranches: z
       .object({
         prepared: z.number(),

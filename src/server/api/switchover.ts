@@ -44,13 +44,7 @@ export const switchoverEndpoint = endpoint({
 });
 
 const isActive = ({ profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>, server: ServerName): boolean =>
-  server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes);
-
-/**
- * How long the other server may be active without accepting clients. Applies if it does not report whether it
- * accepts them.
- */
-const SETTLING_MS = 1_000;
+  server === profile.server ? pair.takesClients : pair.peerTakesClients === true;
 
 /** How long a switchover waits for a standby that the record names, and that is not PASSIVE yet. */
 const STANDBY_WAIT_MS = 2_000;
@@ -116,10 +110,6 @@ async function handOver(
   };
   await status.waitUntil(() => takesClients() || isBack(), handoverTimeout * 2 + claimTimeout);
   const clientsWaitedMs = Math.round(clock.now() - startedAt);
-  // An older server does not report whether it accepts clients. If it can't, it stops immediately and is no longer
-  // active a moment later.
-  if (takesClients() && !isHere && pair.peerTakesClients === null)
-    await status.waitUntil(() => !pair.peerServes, SETTLING_MS);
   if (takesClients()) return { kind: 'done', clientsWaitedMs, nowServing: next };
   const { lock, why: own } = status.current();
   return {

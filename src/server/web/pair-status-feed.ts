@@ -54,7 +54,7 @@ export type PairOverview = Readonly<{
   /** Address of the other server's web console; null if it has none. */
   otherPage: string | null;
   /** `todo`: that of the verdict, with regard to these problems. */
-  open?: OpenProblems & Readonly<{ todo: string }>;
+  open: OpenProblems & Readonly<{ todo: string }>;
 }>;
 
 /** Returns an event as a viewer may see it. */

@@ -24,7 +24,7 @@ const claimsSchema = z.object({
   until: z.number(),
   /** From `OperatorAccounts.fingerprintOf`; null for a user who knows the pair's secret. */
   mark: z.string().nullable(),
-  /** An earlier release refuses such a session, because no local operator has its `mark`. */
+  /** Only for an account of the directory. */
   directoryMark: z.string().optional(),
 });
 type Claims = z.infer<typeof claimsSchema>;

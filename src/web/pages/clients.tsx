@@ -122,19 +122,11 @@ export function ClientTable({
   const rows = shownRows.value.map(
     (row) => clients.find((other) => clientAddress(other) === clientAddress(row)) ?? { ...row, isGone: true },
   );
-  // An older release ignores the filter.
-  if (data.isSlowOnly && data.waits === undefined)
-    return (
-      <Card isStale={isStale}>
-        <p>The active server runs an older release that can't find these clients. Upgrade it.</p>
-      </Card>
-    );
   const isComplete = from === 0 && next === null;
   const shown = isComplete
     ? countText(clients.length)
     : `${countText(from + 1)} to ${countText(from + clients.length)}`;
-  // An older release does not report the total.
-  const all = isComplete ? counts && counts.connected + counts.away : matches;
+  const all = isComplete ? counts.connected + counts.away : matches;
   const title = all === undefined ? shown : `${shown} of ${countText(all)}`;
   return (
     <Card

@@ -36,16 +36,11 @@ const CHECKING = {
 } as const;
 
 const NO_FLOW = { word: 'UNKNOWN', means: 'Messages may still be moving.' } as const;
-const NOT_LISTED = {
-  flow: { word: 'UNKNOWN', means: 'The server that answers has an older release.' },
-  problems: [],
-  more: 0,
-} as const;
 
 export function NowPage(): JSX.Element {
   const pair = latestPair.value;
   if (pair === null) return <p>Waiting for the first answer …</p>;
-  const { flow, problems, more } = pair.open ?? NOT_LISTED;
+  const { flow, problems, more } = pair.open;
   const listed = (area: string): string[] =>
     problems.filter((one) => one.area === area).map(({ name }) => name);
   return (
@@ -57,7 +52,7 @@ export function NowPage(): JSX.Element {
       {/* The verdict has its own next step. */}
       <ProblemsCard problems={problems.filter(({ subject }) => subject !== PAIR_SUBJECT)} more={more} />
       <ServersCard pair={pair} />
-      <InfoCard info={pair.open?.info} />
+      <InfoCard info={pair.open.info} />
       <NamedQueuesCard pair={pair} except={listed('queue')} />
       <TrafficCard />
       {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? <DeviceAddressesCard /> : <ClientWaitsCard isBrief />}
@@ -100,7 +95,7 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
       ? 'Wait a few seconds.'
       : isWell
         ? null
-        : withInstanceHint(asSentence(pair.open?.todo ?? verdict.todo));
+        : withInstanceHint(asSentence(pair.open.todo));
   return (
     <VerdictBanner
       verdict={isVerdictInDoubt(pair) ? CHECKING : verdict}

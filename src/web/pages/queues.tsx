@@ -54,7 +54,7 @@ function List({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
   const { data, requestKey, isStale } = usePolling(key, () =>
     get('/declared-queues', { ...query, shared: 'yes', limit: ROWS_MAX, on: 'active' }),
   );
-  // Neither the pair's status, which stands in for the first answer, nor an older release sorts and filters.
+  // The pair's status, which stands in for the first answer, is neither sorted nor filtered.
   const found = (data?.queues ?? queuesIn(pair)).filter(
     ({ name, stall }) => isQueueFound(name, query.search) && (query.stalled === '' || stall !== null),
   );

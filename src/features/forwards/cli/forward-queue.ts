@@ -5,12 +5,7 @@ import { readFromActive } from '../../../cli/access/active-server.ts';
 import { serversOf } from '../../../cli/access/servers.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
-import {
-  conditionsOf,
-  hasConditions,
-  serversForNewConditions,
-  type ConditionFlags,
-} from '../../../cli/messages/condition-flags.ts';
+import { conditionsOf, hasConditions, type ConditionFlags } from '../../../cli/messages/condition-flags.ts';
 import { withCommonChoice } from '../../../cli/queues/message-choice.ts';
 import { AS_TASK, atLeast, reportStop, runCommand } from '../../../cli/messages/message-task.ts';
 import { confirm, YES, type QueueFlags } from '../../../cli/queues/queue-requests.ts';
@@ -164,11 +159,10 @@ const choiceOf = (numbers: number[], flags: ChoiceFlags) => ({
 
 /** Counts the messages that match, asks, and changes only those that were counted. */
 async function changeChosen(
-  given: Servers,
+  servers: Servers,
   request: Exclude<Request, { type: 'end' }>,
   ask: (matches: number) => Promise<void>,
 ): Promise<void> {
-  const servers = await serversForNewConditions(given);
   const counted = await send(servers, { ...request, dryRun: true });
   if (counted === null) return;
   if (counted.stopped !== undefined) return reportStop(counted, `Nothing was ${DONE[request.type]}.`);

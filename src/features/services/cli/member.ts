@@ -22,7 +22,6 @@ import { securityWarningLines } from '../../../cli/lifecycle/serve.ts';
 import {
   memberFile,
   reachableHost,
-  currentOperator,
   type ResponseOf,
   type ServerClient,
 } from '../../../cli/target-options.ts';
@@ -99,9 +98,7 @@ function program(): Command {
     });
   add(service, 'move <name>', 'move a service to another server').action(
     async (name: string, options: Options) => {
-      const report = await (
-        await clientOf(options)
-      ).post('/services', { type: 'move', name, why: 'moved' });
+      const report = await (await clientOf(options)).post('/services', { type: 'move', name, why: 'moved' });
       if (report.kind === 'done')
         return console.log(`this member is releasing ${name}; another server will take it`);
       console.error(`${name} was not moved: ${report.why} [${report.code}]`);

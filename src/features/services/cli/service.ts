@@ -16,7 +16,6 @@ import {
   ownServerCommand,
   parseServerName,
   type TargetOptions,
-  currentOperator,
   type ResponseOf,
 } from '../../../cli/target-options.ts';
 

@@ -28,8 +28,7 @@ export function ClientCards({
 }: Readonly<{ answer: QueueAnswer | null; isStale: boolean; changed: () => void }>): JSX.Element {
   const { clients, details, pairTime = 0 } = answer ?? {};
   const { consumers = [], consumerCount = 0, producers = [], producerCount = 0 } = clients ?? {};
-  // An older release has only the readers.
-  const others = details?.readers.filter(({ isConnected }) => clients === undefined || !isConnected) ?? [];
+  const others = details?.readers.filter(({ isConnected }) => !isConnected) ?? [];
   const ago = (at: number | null): string => (at === null ? 'never' : `${durationText(pairTime - at)} ago`);
   const consumerColumns: TableColumn<Consumer>[] = [
     ...WHO,
@@ -74,12 +73,12 @@ export function ClientCards({
       <Card title="Consumers" aside={shownOf(consumers.length, consumerCount)} isStale={isStale}>
         {answer === null ? (
           <p class="soft">Not known yet.</p>
-        ) : clients === undefined && others.length > 0 ? null : (
+        ) : (
           <ClientTable columns={consumerColumns} rows={consumers} />
         )}
-        {others.map(({ clientId, isConnected }) => (
+        {others.map(({ clientId }) => (
           <p key={clientId}>
-            <ItemLink page="clients" name={clientId} /> is {isConnected ? 'connected' : 'away'}.
+            <ItemLink page="clients" name={clientId} /> is away.
           </p>
         ))}
       </Card>

@@ -46,9 +46,7 @@ type Search = Readonly<{
 }>;
 
 export function useSearch(name: string): Search {
-  // During an upgrade, the active server may only search bodies.
-  const isOld = /^0\.[1-5]\./.test(latestPair.peek()?.[activeServer.peek() ?? 'primary']?.version ?? '');
-  const by = useSignal<keyof typeof CONDITIONS>(isOld ? 'text' : 'anywhere');
+  const by = useSignal<keyof typeof CONDITIONS>('anywhere');
   const typed = useSignal('');
   const result = useSignal<Result | null>(null);
   const round = useRef(0);

@@ -23,7 +23,7 @@ const RETRY_MS = 5_000;
 const UNLIMITED = { saved: '4294967295', listed: '4294967295 s', shown: 'unlimited' } as const;
 
 export const profiles = signal<Profiles>({});
-/** Why a server does not show its settings, although it is responding: it may have an older release. */
+/** Why a server does not show its settings, although it is responding. */
 export const loadErrors = signal<Readonly<Partial<Record<ServerName, string>>>>({});
 /** Steps that are left for the operator after saving. */
 export const leftToDo = signal<readonly string[]>([]);
@@ -66,13 +66,8 @@ export const serversIn = (scope: EditScope): readonly ServerName[] => (scope ===
 export const settingAt = (found: Profiles, server: ServerName, key: string): WebSetting | undefined =>
   found[server]?.settings.find((one) => one.key === key);
 
-/** An older release uses new values only after a restart, and the other server then waits too. */
-const hasOlderRelease = computed(() =>
-  SERVERS.some((server) => profiles.value[server]?.settings.some(({ isLive }) => isLive === undefined)),
-);
-
 export const needsRestart = (key: string): boolean =>
-  hasOlderRelease.value || SERVERS.some((server) => settingAt(profiles.value, server, key)?.isLive === false);
+  SERVERS.some((server) => settingAt(profiles.value, server, key)?.isLive === false);
 
 /** Returns what a server waits for before it uses the value in its file; null if it uses that value. */
 export function waitsFor(server: ServerName, key: string): 'restart' | 'apply' | null {
@@ -80,7 +75,7 @@ export function waitsFor(server: ServerName, key: string): 'restart' | 'apply' |
   const isEditedByHand = latestPair.value?.[server]?.profile?.edited.some((one) =>
     `${one}.`.startsWith(`${key}.`),
   );
-  return hasOlderRelease.value || (needsRestart(key) && isEditedByHand !== true) ? 'restart' : 'apply';
+  return needsRestart(key) && isEditedByHand !== true ? 'restart' : 'apply';
 }
 
 /** Returns the value in the files. If they differ although they must not, it is that of the primary. */

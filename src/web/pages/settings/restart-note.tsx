@@ -33,7 +33,6 @@ export function RestartNote(): JSX.Element | null {
   const why =
     whyForbidden('run') ??
     (isStale.value ? 'Unavailable while the servers are not responding' : null) ??
-    // Older releases do not report it.
     (pair[next]?.isStartedAgain === false
       ? `The ${next} was started by hand. Stop it there, and start it again`
       : null) ??

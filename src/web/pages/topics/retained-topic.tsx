@@ -141,21 +141,13 @@ function DeleteDialog({
     );
   }, []);
   const run = async (): Promise<string | null> => {
-    let deleted = 0;
     const show = (count: number, end: string): void =>
       report(`Deleted ${countWithNoun(count, 'retained message')}${end}`);
-    const onProgress = ({ messages = 0 }): void => show(deleted + messages, ' so far …');
-    // An earlier release responds every few seconds with the place to continue.
-    for (let more: Readonly<{ after?: string }> = {}; ;) {
-      const part = await runCommand('/retained-deletion', { filter, ...more }, { onProgress });
-      if (part.kind !== 'done') {
-        if (deleted === 0) report('');
-        return asSentence(part.why);
-      }
-      show((deleted += part.deleted), part.next === null ? '.' : ' so far …');
-      if (part.next === null) return null;
-      more = { after: part.next };
-    }
+    const onProgress = ({ messages = 0 }): void => show(messages, ' so far …');
+    const result = await runCommand('/retained-deletion', { filter }, { onProgress });
+    if (result.kind === 'done') show(result.deleted, '.');
+    else report('');
+    return result.kind === 'done' ? null : asSentence(result.why);
   };
   return (
     <Dialog
