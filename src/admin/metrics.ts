@@ -13,13 +13,7 @@ import {
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
-import {
-  collectsNothing,
-  verdict,
-  lostMessages,
-  type DropReport,
-  type OpenProblems,
-} from '../core/verdict/index.ts';
+import { verdict, lostMessages, type DropReport, type OpenProblems } from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
 type BrokerCounts = Readonly<{
@@ -273,7 +267,9 @@ function forwardMetrics(): readonly Metric[] {
     gauge(
       'forward_collecting',
       '1: the queue of the forward is declared and gets its messages.',
-      each((forward) => Number(!collectsNothing(forward))),
+      each(({ state, isCollecting }) =>
+        Number(isCollecting || state === 'stands by' || state === 'leftOver'),
+      ),
     ),
     counter(
       'forward_drops',
@@ -433,9 +429,7 @@ export const METRICS: readonly Metric[] = [
       return Math.max(0, at - (status.xaBranches?.oldest?.preparedAt ?? at)) / 1000;
     },
   ),
-  gauge('amqp_waiting', '1: AMQP clients are not served yet; the status shows why.', ({ status }) =>
-    Number(status.amqpWaits !== undefined),
-  ),
+  gauge('amqp_waiting', 'Always 0.', () => 0),
   gauge('sessions', 'Durable sessions, by whether their client is connected.', ({ counts }) => [
     [{ client: 'connected' }, counts.durableSessions - counts.detachedSessions],
     [{ client: 'away' }, counts.detachedSessions],

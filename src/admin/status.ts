@@ -76,8 +76,6 @@ export type ServerStatus = ReportedStatus &
     integrity: IntegrityReport;
     /** When each open problem started, by its subject. */
     problemsSince: Readonly<Record<string, number>>;
-    /** Why AMQP clients are not served yet. Absent if they are. */
-    amqpWaits?: string;
     /** Some of the clients that are not read, because too many of their messages wait. */
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
     memory: MemoryReport;

@@ -152,6 +152,7 @@ export {
   parseCause,
   PROBLEM_AREAS,
   PROBLEM_CAUSES,
+  RETIRED_CAUSES,
   PROBLEM_LEVELS,
   PROBLEM_SEVERITIES,
   type CauseTraits,

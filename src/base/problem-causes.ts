@@ -54,7 +54,6 @@ export const PROBLEM_CAUSES = {
   notCommitting: holding('pair', 'warning', 'acknowledgements have stalled'),
   unmetNeed: cause('pair', 'minor', 'a health check fails'),
   rivalPeer: cause('pair', 'critical', 'two machines claim to be the same server'),
-  amqpWaits: holding('pair', 'critical', 'AMQP clients are not served'),
   limitReached: cause('pair', 'critical', 'a limit of the pair has refused clients'),
   limitNear: cause('pair', 'warning', 'a limit of the pair is nearly reached'),
   checkFailed: cause('pair', 'warning', 'a bug keeps a server from one of its checks'),
@@ -68,7 +67,6 @@ export const PROBLEM_CAUSES = {
   slowDisk: cause('store', 'warning', 'a disk is slow'),
   frequentRepairs: cause('store', 'warning', 'the store needs frequent repairs'),
 
-  notDeclared: holding('queue', 'critical', 'it collects nothing yet'),
   paused: holding('queue', 'minor', 'delivery is paused'),
   noConsumer: holding('queue', 'minor', 'no consumer is connected'),
   notAcknowledging: holding('queue', 'minor', 'a consumer does not acknowledge'),
@@ -87,7 +85,6 @@ export const PROBLEM_CAUSES = {
   deadLetters: cause('queue', 'minor', 'it has dead letters'),
   inOtherProfile: cause('queue', 'minor', 'the servers have different queues'),
   leftOver: cause('queue', 'minor', 'it is in no profile'),
-  oldSettings: cause('queue', 'minor', 'it still has its previous settings'),
   dropped: cause('queue', 'minor', 'messages were dropped within the last hour'),
   droppedUnnamed: cause('queue', 'minor', 'temporary queues or subscriptions have dropped messages'),
   clientMemory: cause(
@@ -100,7 +97,6 @@ export const PROBLEM_CAUSES = {
   sessionQueueLong: cause('queue', 'info', 'the queue of an MQTT session is long'),
   sessionQueueFull: cause('queue', 'info', 'the queue of an MQTT session is full'),
 
-  forwardNotDeclared: holding('forward', 'critical', 'it collects nothing yet'),
   forwardFull: holding('forward', 'critical', 'its queue is full'),
   forwardStuck: holding('forward', 'critical', 'it has not sent for five minutes'),
   forwardStopped: holding('forward', 'minor', 'it has stopped'),
@@ -109,7 +105,6 @@ export const PROBLEM_CAUSES = {
   forwardLeftOver: cause('forward', 'minor', 'it is in no profile'),
   forwardAside: cause('forward', 'minor', 'messages are set aside'),
   forwardMissing: cause('forward', 'minor', 'something is missing at the other system, or may arrive twice'),
-  forwardOldSettings: cause('forward', 'minor', 'it still has its previous settings'),
   forwardDropped: cause('forward', 'minor', 'messages were dropped within the last hour'),
   forwardUnreachable: cause('forward', 'minor', 'the standby could not take it over'),
 
@@ -143,13 +138,22 @@ export const PROBLEM_CAUSES = {
   triggerUnready: cause('alert', 'minor', 'the standby could not send its alerts'),
 } as const;
 
+/** Only the last release reports these. Triggers may still name them. */
+export const RETIRED_CAUSES = [
+  'amqpWaits',
+  'notDeclared',
+  'oldSettings',
+  'forwardNotDeclared',
+  'forwardOldSettings',
+] as const;
+
 export type ProblemCause = keyof typeof PROBLEM_CAUSES;
 
 export const isProblemCause = (name: string): name is ProblemCause => Object.hasOwn(PROBLEM_CAUSES, name);
 
 /**
  * A cause that a subject can have several times is followed by what tells these apart, as in `unmetNeed:primary:share`.
- * Returns null for a cause of a later release.
+ * Returns null for a cause of another release.
  */
 export function parseCause(
   key: string,

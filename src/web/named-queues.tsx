@@ -3,7 +3,6 @@ import type { JSX } from 'preact';
 import { durationText } from '../base/index.ts';
 import {
   isQueueReportFull,
-  notCollectedText,
   queueNotes,
   queueSeverity,
   rateText,
@@ -80,7 +79,7 @@ export const QUEUE_COLUMNS: readonly (TableColumn<QueueRow> & Readonly<{ by: Que
     cell: (queue) => (
       <>
         <QueueState queue={queue} />
-        {queueNotes(queue, queue.state !== 'waits').map((note) => (
+        {queueNotes(queue).map((note) => (
           <p class="soft" key={note}>
             {note}
           </p>
@@ -130,8 +129,8 @@ const NOW_COLUMNS = QUEUE_COLUMNS.filter(
 );
 
 function QueueState({ queue }: Readonly<{ queue: QueueRow }>): JSX.Element {
-  const { state, messages, fill, stall, whyNot } = queue;
-  if (state === 'waits') return <StateLabel shape="wrong">{notCollectedText(whyNot)}</StateLabel>;
+  const { state, messages, fill, stall } = queue;
+  if (state === 'waits') return <StateLabel shape="off">not declared yet</StateLabel>;
   if (queue.mayBeInOtherProfile === true)
     return <StateLabel shape="off">{"not in this server's profile"}</StateLabel>;
   if (state === 'leftOver') return <StateLabel shape="off">no longer in any profile</StateLabel>;

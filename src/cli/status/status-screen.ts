@@ -111,7 +111,6 @@ const OPTIONAL_ROWS: readonly Row[] = [
     ],
   ],
   ['LDAP', ({ ldap }) => ldap?.state ?? ''],
-  ['AMQP', ({ amqpWaits }) => (amqpWaits === undefined ? '' : `not served yet: ${amqpWaits}`)],
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];
 

@@ -9,6 +9,7 @@ import {
   STALL_CAUSES,
   PROBLEM_AREAS,
   PROBLEM_CAUSES,
+  RETIRED_CAUSES,
   PROBLEM_SEVERITIES,
 } from '../../base/index.ts';
 
@@ -233,7 +234,12 @@ export const eventTypes = {
         ...choice(
           'Its [causes](#causes-of-problems), the main one first. A condition must be true for one of them.',
           'noConsumer',
-          Object.entries(PROBLEM_CAUSES).flatMap(([cause, { level }]) => (level === 'info' ? [] : cause)),
+          [
+            ...Object.entries(PROBLEM_CAUSES).flatMap(([cause, { level }]) =>
+              level === 'info' ? [] : cause,
+            ),
+            ...RETIRED_CAUSES,
+          ],
         ),
         legacyDefault: '',
       },

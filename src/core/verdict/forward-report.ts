@@ -1,12 +1,6 @@
 /** What a server reports about a forward, and the same in words. */
 import { dateText, minuteText, type ProblemCause } from '../../base/index.ts';
-import {
-  hasRecentDrops,
-  isQueueReportFull,
-  notCollectedText,
-  queueNotes,
-  type QueueFacts,
-} from './queue-report.ts';
+import { hasRecentDrops, isQueueReportFull, queueNotes, type QueueFacts } from './queue-report.ts';
 
 const HOUR_MS = 3_600_000;
 /** A forward that has not sent for this long is stuck. */
@@ -38,13 +32,6 @@ export type ForwardReport = QueueFacts &
     fetched?: number | undefined;
   }>;
 
-/** True if the active server has not declared its queue. */
-export const collectsNothing = ({
-  state,
-  isCollecting,
-}: Pick<ForwardReport, 'state' | 'isCollecting'>): boolean =>
-  state !== 'stands by' && state !== 'leftOver' && !isCollecting;
-
 /** What the active server knows of a forward. */
 type Forward = Omit<ForwardReport, 'unreachable'>;
 
@@ -52,7 +39,6 @@ export const isForwardDown = ({ state }: Forward): boolean => state === 'waits' 
 
 /** The list of problems has the findings that are causes, and the event `forward` follows all. `now`: pair time (ms). */
 const FINDINGS = {
-  forwardNotDeclared: collectsNothing,
   forwardFull: isQueueReportFull,
   forwardStuck: (forward, now) => isForwardDown(forward) && now - forward.since >= STUCK_MS,
   forwardStopped: ({ state }) => state === 'stopped',
@@ -62,7 +48,6 @@ const FINDINGS = {
   forwardLeftOver: ({ state }) => state === 'leftOver',
   forwardAside: ({ aside }) => aside > 0,
   forwardMissing: ({ missing }) => missing !== undefined,
-  forwardOldSettings: (forward) => forward.whyNot !== undefined && !collectsNothing(forward),
   forwardDropped: hasRecentDrops,
   notRunning: ({ state }) => state !== 'runs',
   // The standby lists this itself.
@@ -91,19 +76,18 @@ export function forwardText(forward: ForwardReport, now: number): string {
   ].join('; ');
 }
 
-/** Describes a full queue, lost messages, and settings that don't apply yet. */
+/** Describes a full queue and lost messages. */
 export function forwardNotes(forward: ForwardReport): string[] {
   const { missing } = forward;
   return [
     ...(isQueueReportFull(forward) ? ['its queue is full'] : []),
-    ...queueNotes(forward, !collectsNothing(forward)),
+    ...queueNotes(forward),
     ...(missing === undefined ? [] : [missing]),
   ];
 }
 
 export function forwardStateText(forward: ForwardReport, now: number): string {
   const { state, since, rate, why, isConnected } = forward;
-  if (collectsNothing(forward)) return notCollectedText(forward.whyNot ?? why);
   const time = since > 0 ? ` since ${sinceText(since, now)}` : '';
   switch (state) {
     case 'runs':

@@ -6,7 +6,6 @@ export { adviceFor, pairTodo, stepsBelowStatus, wrongSecretAdvice } from './advi
 export { lostContactTexts } from './lost-contact.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
-  collectsNothing,
   forwardFindings,
   forwardNotes,
   forwardStateText,
@@ -25,7 +24,6 @@ export {
   fillLevelOf,
   isQueueReportFull,
   lacksConsumer,
-  notCollectedText,
   queueNotes,
   queueOriginText,
   queueRank,

@@ -1,7 +1,6 @@
 /** Puts the problems of queues, their producers and forwards into words. */
 import { bytesText, countWithNoun, shellQuote, visibleText } from '../../base/index.ts';
 import {
-  collectsNothing,
   forwardNotes,
   forwardStateText,
   forwardText,
@@ -12,14 +11,12 @@ import type { MessageFact, WaitingProducer, Wording } from './problem.ts';
 import {
   dropAccountText,
   dropAdvice,
-  notCollectedText,
   queueNotes,
   queueText,
   type QueueCause,
   type QueueReport,
 } from './queue-report.ts';
 
-const NEEDS_BOTH = 'make sure that both servers are running with the same release';
 export const DEAD_LETTER_ADVICE = 'see why they failed, then return or delete them';
 
 export function messageWording(fact: MessageFact): Wording {
@@ -71,11 +68,9 @@ export function messageWording(fact: MessageFact): Wording {
 type QueueWords = Pick<Wording, 'text' | 'todo' | 'addition'> & Readonly<{ verb?: string }>;
 
 function queueWords(cause: QueueCause, queue: QueueReport): QueueWords {
-  const { stall, deadLetters, whyNot, fill } = queue;
+  const { stall, deadLetters, fill } = queue;
   const messages = countWithNoun(queue.messages, 'message');
   switch (cause) {
-    case 'notDeclared':
-      return { text: notCollectedText(whyNot), todo: NEEDS_BOTH };
     case 'paused':
       return { text: `delivery is paused, with ${messages}`, todo: 'resume the queue', verb: 'resume' };
     case 'full':
@@ -104,11 +99,10 @@ function queueWords(cause: QueueCause, queue: QueueReport): QueueWords {
         todo: 'delete the queue',
         verb: 'delete',
       };
-    case 'oldSettings':
     case 'dropped':
       return {
-        text: queueNotes(queue, true).join('; '),
-        todo: cause === 'dropped' ? dropAdvice([queue.drops, queue.deadLetterDrops]) : NEEDS_BOTH,
+        text: queueNotes(queue).join('; '),
+        todo: dropAdvice([queue.drops, queue.deadLetterDrops]),
       };
     default: {
       const { why = '', todo = '' } = stall ?? {};
@@ -141,13 +135,12 @@ function forwardWording(forward: ForwardReport, now: number): Wording {
   const { name, state, since, aside, todo } = forward;
   const isDown = isForwardDown(forward);
   const facts = [
-    ...(isDown || state === 'leftOver' || collectsNothing(forward) ? [forwardStateText(forward, now)] : []),
+    ...(isDown || state === 'leftOver' ? [forwardStateText(forward, now)] : []),
     ...(aside === 0 ? [] : [`${countWithNoun(aside, 'message is', 'messages are')} set aside`]),
     ...forwardNotes(forward),
   ];
-  const usual = collectsNothing(forward)
-    ? NEEDS_BOTH
-    : aside > 0 && !isDown
+  const usual =
+    aside > 0 && !isDown
       ? 'see why they were refused, then send them again or remove them'
       : 'check the other system, and the network to it';
   return {

@@ -55,7 +55,6 @@ export type ProblemStatus = ReportedStatus &
     changedCertificate?: ChangedFile | undefined;
     failedChecks?: Listed<FailedCheck>;
     unready?: Listed<Unready>;
-    amqpWaits?: string | undefined;
     blockedClients?: Listed<{ clientId: string; why: string }>;
     clientMemory?: MemoryUse | undefined;
     memory?: MemoryReport | undefined;
@@ -196,7 +195,7 @@ function* missingListener(active: ProblemStatus, standby: ProblemStatus | null):
 }
 
 function* machineFacts(status: ProblemStatus, now: number): Generator<ServerFact> {
-  const { server, certificate, integrity, ldap, amqpWaits, replication, rivalPeers, slowWriteMs } = status;
+  const { server, certificate, integrity, ldap, replication, rivalPeers, slowWriteMs } = status;
   if (certificate !== undefined && certificate.until < now)
     yield { cause: 'certificateExpired', server, ...certificate };
   if (certificate !== undefined && certificate.until - now <= CERTIFICATE_WARNING_MS)
@@ -211,7 +210,6 @@ function* machineFacts(status: ProblemStatus, now: number): Generator<ServerFact
     const cause = ldap.state === 'down' ? 'ldapDown' : ldap.isLate === true ? 'ldapLate' : 'ldapDegraded';
     yield { cause, server, why: ldap.why };
   }
-  if (amqpWaits !== undefined) yield { cause: 'amqpWaits', server, why: amqpWaits };
   if (replication?.isThrottling === true) yield { cause: 'slowLine', server, replication };
   if (rivalPeers !== undefined) yield { cause: 'rivalPeer', server, addresses: rivalPeers };
 }

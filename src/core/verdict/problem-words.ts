@@ -97,14 +97,6 @@ function serverWording(fact: ServerFact): Wording {
         command: 'lockstep',
       };
     }
-    case 'amqpWaits':
-      return {
-        subject: 'AMQP',
-        text: `AMQP clients are not served yet by the ${fact.server}: ${fact.why}.`,
-        todo: `start or upgrade the ${other}`,
-        command: 'lockstep status',
-        flow: 'AMQP, OpenWire and STOMP clients are not served.',
-      };
     case 'slowLine': {
       const throttling = throttlingText(fact.replication) ?? '';
       return {

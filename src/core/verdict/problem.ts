@@ -74,7 +74,7 @@ export type MemoryFact = Fact<
 export type ServerFact = Readonly<{ server: ServerName }> &
   (
     | Fact<'rivalPeer', { addresses: readonly string[] }>
-    | Fact<'amqpWaits' | 'ldapDown' | 'ldapLate' | 'ldapDegraded' | 'registryDown', { why: string }>
+    | Fact<'ldapDown' | 'ldapLate' | 'ldapDegraded' | 'registryDown', { why: string }>
     | Fact<'slowLine', { replication: ReplicationReport }>
     | Fact<'slowDisk', { writeMs: number }>
     | Fact<'frequentRepairs', { repairs: readonly number[]; now: number }>

@@ -61,8 +61,6 @@ export type QueueFacts = Readonly<{
   fill?: number | undefined;
   drops?: DropReport | undefined;
   deadLetterDrops?: DropReport | undefined;
-  /** Why the queue is not declared yet, or still has its previous settings. */
-  whyNot?: string | undefined;
   /** When dead letters last came in a burst, if the queue has some and no backoff. */
   burstAt?: number | undefined;
 }>;
@@ -143,20 +141,17 @@ export const hasRecentDrops = ({ drops, deadLetterDrops }: QueueFacts, now: numb
 
 export type QueueCause =
   | Exclude<StallCause, 'delayed'>
-  | 'notDeclared'
   | 'full'
   | 'fillingUp'
   | 'suspended'
   | 'deadLetters'
   | 'inOtherProfile'
   | 'leftOver'
-  | 'oldSettings'
   | 'dropped';
 
 /** Returns the causes of the queue's problems. `now`: pair time (ms). */
 export function queueCauses(queue: QueueReport, now: number): QueueCause[] {
-  const { state, stall, deadLetters, isSuspended, mayBeInOtherProfile, whyNot } = queue;
-  if (state === 'waits') return ['notDeclared'];
+  const { state, stall, deadLetters, isSuspended, mayBeInOtherProfile } = queue;
   const causes: QueueCause[] = [];
   if (stall && stall.cause !== 'delayed' && isStuck(queue, now)) causes.push(stall.cause);
   if (isQueueReportFull(queue)) causes.push('full');
@@ -164,7 +159,6 @@ export function queueCauses(queue: QueueReport, now: number): QueueCause[] {
   if (isSuspended === true) causes.push('suspended');
   if (deadLetters > 0) causes.push('deadLetters');
   if (state === 'leftOver') causes.push(mayBeInOtherProfile === true ? 'inOtherProfile' : 'leftOver');
-  if (whyNot !== undefined) causes.push('oldSettings');
   if (hasRecentDrops(queue, now)) causes.push('dropped');
   return causes;
 }
@@ -217,7 +211,7 @@ export const worstQueues = <Q extends QueueReport>(
 
 /** For example `12 messages, the oldest since 2026-12-18 02:10; 2 consumers; 1 dead letter`. A standby knows no consumers. */
 export function queueText(queue: QueueReport, isServing = true): string {
-  if (queue.state === 'waits') return notCollectedText(queue.whyNot);
+  if (queue.state === 'waits') return NOT_DECLARED;
   const oldest = queue.oldestAt === null ? '' : `, the oldest since ${minuteText(queue.oldestAt)}`;
   return [
     `${countWithNoun(queue.messages, 'message')}${oldest}`,
@@ -231,7 +225,7 @@ export function queueText(queue: QueueReport, isServing = true): string {
 
 /** What a table says beside the numbers of a queue. `advice`: none if there is a button for it. */
 export function queueRemarks(queue: QueueReport, advice: 'command' | 'none' = 'command'): string[] {
-  if (queue.state === 'waits') return [notCollectedText(queue.whyNot)];
+  if (queue.state === 'waits') return [NOT_DECLARED];
   const origin = queueOriginText(queue);
   return [
     ...(isQueueReportFull(queue) ? ['full'] : []),
@@ -244,7 +238,7 @@ const stateNotes = (queue: QueueReport, advice: 'command' | 'none' = 'command'):
   ...(isFillingUp(queue) ? [`${Math.floor(queue.fill * 100)} % full`] : []),
   ...(queue.isParked === true ? ['parked: its messages are meant to stay'] : []),
   ...(queue.deadLetterQueue === queue.name ? ['has the dead letters of other queues'] : []),
-  ...queueNotes(queue, true),
+  ...queueNotes(queue),
   ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
   ...(queue.state === 'leftOver' ? [leftOverText(queue, advice)] : []),
 ];
@@ -263,19 +257,14 @@ const leftOverText = (
     ? "not in this server's profile, but the servers have different queues; run lockstep apply on either server"
     : `no longer in any profile${advice === 'none' ? '' : `; to remove it: lockstep queue delete ${shellQuote(name)}`}`;
 
-export const notCollectedText = (why = ''): string =>
-  `not declared yet, so no messages are collected${why === '' ? '' : `: ${why}`}`;
+const NOT_DECLARED = 'not declared yet';
 
-/** Describes what a queue has dropped, and settings that don't apply yet. */
-export const queueNotes = (
-  { drops, deadLetterDrops, whyNot, burstAt }: QueueFacts,
-  isDeclared: boolean,
-): string[] => [
+/** Describes what a queue has dropped. */
+export const queueNotes = ({ drops, deadLetterDrops, burstAt }: QueueFacts): string[] => [
   ...droppedText(drops, 'message'),
   ...purgedText(drops, 'message'),
   ...droppedText(deadLetterDrops, 'dead letter'),
   ...purgedText(deadLetterDrops, 'dead letter'),
-  ...(isDeclared && whyNot !== undefined ? [`still has its previous settings: ${whyNot}`] : []),
   ...(burstAt === undefined
     ? []
     : [`dead letters came in a burst at ${minuteText(burstAt)}. ${BACKOFF_ADVICE}`]),

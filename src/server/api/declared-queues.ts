@@ -35,9 +35,7 @@ export const declaredQueueSchema = z.object({
   name: z.string(),
   state: z
     .enum(['ready', 'waits', 'leftOver'])
-    .describe(
-      'waits: not declared yet, so it gets no messages; see `whyNot`. leftOver: it is no longer in any profile.',
-    ),
+    .describe('waits: in the profile, and about to be declared. leftOver: it is no longer in any profile.'),
   origin: z
     .enum(['profile', 'operator', 'automatic', 'subscription'])
     .describe(
@@ -97,10 +95,7 @@ export const declaredQueuesEndpoint = endpoint({
   },
   responseSchema: z.object({
     isServing: z.boolean(),
-    whyNot: z
-      .string()
-      .nullable()
-      .describe('Why queues of the profile are not declared yet; null if they are.'),
+    whyNot: deprecated(z.null()),
     isFormatRaised: deprecated(z.boolean()),
     format: deprecated(z.number()),
     queues: listOf(declaredQueueSchema),
@@ -125,7 +120,7 @@ export const declaredQueuesEndpoint = endpoint({
     const pairTime = server.queueMeter.now();
     const common = {
       isServing: serves(server.pair.state),
-      whyNot: server.declarations.whyNot,
+      whyNot: null,
       isFormatRaised: true,
       format: server.replication.replica.store.uses.store,
       queues: sortQueues(queues, sort, pairTime).slice(0, limit),

@@ -1,15 +1,14 @@
 /** Reports what the queues of forwards and those that clients share have in common. */
 import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
-import { deadLetterQueueOf, isSameQueue } from '../../core/broker/index.ts';
+import { deadLetterQueueOf } from '../../core/broker/index.ts';
 import type { DropAccount } from '../../core/verdict/index.ts';
-import { forwardQueues } from '../../features/forwards/runtime/index.ts';
 import { DROP_ACCOUNTS, profileQueues } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { fillOf } from '../queues/queue-flow.ts';
 
-export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops' | 'declarations'> &
-  Partial<Pick<ServerContext, 'settingsSweep' | 'resolver'>>;
+export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops'> &
+  Partial<Pick<ServerContext, 'resolver'>>;
 
 const dropTotal = z.object({
   full: z.number().describe('The queue had reached its limit.'),
@@ -37,10 +36,6 @@ export const fillSchema = z
 export const queueFacts = {
   drops: dropTotal.optional().describe('Messages dropped since the queue was created, by reason.'),
   deadLetterDrops: dropTotal.optional().describe('The same for its dead letters.'),
-  whyNot: z
-    .string()
-    .optional()
-    .describe('Why the queue is not declared yet, or still has its previous settings.'),
 };
 
 export const dropAccountSchema = z.object({
@@ -56,21 +51,16 @@ export const dropAccountsOf = ({ drops }: Pick<ServerContext, 'drops'>): DropAcc
     .filter((account) => account.drops.at !== null);
 
 /** Returns a function that takes the name of a declared queue. */
-export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueReportDeps) {
-  const wanted = whyNot === null ? [] : [...profileQueues(profile), ...forwardQueues(profile.forwards)];
-  const byName = new Map(wanted.map((queue) => [queue.name, queue]));
+export function queueFactsIn({ broker, drops }: QueueReportDeps) {
   return (name: string) => {
-    const [found, meant] = [broker.queues.get(name), byName.get(name)];
-    const isPending = meant !== undefined && (found === null || !isSameQueue(found, meant));
+    const found = broker.queues.get(name);
     const isShared = found?.settings.readers === 'clients';
-    const why = isPending ? whyNot : null;
     const burstAt =
       isShared && found.terms?.redelivery === undefined ? broker.queues.bursts.lastAt(found.queue) : null;
     return {
       fill: found === null ? 0 : fillOf(found.queue, found.settings.bounds),
       drops: drops.of(name),
       deadLetterDrops: drops.of(deadLetterQueueOf(name)),
-      ...(why === null ? {} : { whyNot: why }),
       ...(burstAt !== null && broker.queues.get(deadLetterQueueOf(name))?.queue.length ? { burstAt } : {}),
     };
   };

@@ -343,7 +343,6 @@ export const statusEndpoint = endpoint({
     unsentAlerts: listOf(z.object({ trigger: z.string(), why: z.string() }))
       .optional()
       .describe('The triggers with an alert that this server could not send yet.'),
-    amqpWaits: z.string().optional().describe('Why AMQP clients are not served yet.'),
     profile: z
       .object({
         edited: listOf(z.string()).describe('Settings that were edited in the file and not applied.'),

@@ -28,17 +28,10 @@ const onlyFetches = (forward: Forward | undefined): boolean =>
 export class ForwardAdmin {
   readonly #forwards: ForwardManager;
   readonly #drops: Pick<DropTotals, 'sinceActive' | 'forget'>;
-  /** Why the queues of the forwards are not declared yet; null if they are. */
-  readonly #whyNotDeclared: () => string | null;
 
-  constructor(
-    forwards: ForwardManager,
-    drops: Pick<DropTotals, 'sinceActive' | 'forget'>,
-    whyNotDeclared: () => string | null,
-  ) {
+  constructor(forwards: ForwardManager, drops: Pick<DropTotals, 'sinceActive' | 'forget'>) {
     this.#forwards = forwards;
     this.#drops = drops;
-    this.#whyNotDeclared = whyNotDeclared;
   }
 
   list(): readonly ForwardStatus[] {
@@ -183,7 +176,7 @@ export class ForwardAdmin {
     const whyPaused = pause === null ? '' : `paused by ${pause.by}: ${pause.why}`;
     const why = {
       runs: '',
-      waits: failure?.why ?? this.#whyNotDeclared() ?? 'it is connecting',
+      waits: failure?.why ?? 'it is connecting',
       stopped: failure?.why ?? '',
       paused: whyPaused,
       leftOver: 'it is in no profile any more',
@@ -243,7 +236,7 @@ export class ForwardAdmin {
 
   #whyNotRunning(name: string): string {
     if (!Object.hasOwn(this.#forwards.deps.forwards(), name)) return `the profile has no forward ${name}`;
-    return this.#whyNotDeclared() ?? NOT_ACTIVE;
+    return NOT_ACTIVE;
   }
 
   #now(): number {

@@ -65,7 +65,7 @@ export class ForwardsPlugin implements ServerPlugin {
       context,
     );
     this.#manager = forwards;
-    this.#admin = new ForwardAdmin(forwards, host.drops, () => host.declarations.whyNot);
+    this.#admin = new ForwardAdmin(forwards, host.drops);
     return forwards;
   }
 }

@@ -13,12 +13,7 @@ import {
 } from '../../../runtime/monitor/index.ts';
 import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
-import {
-  dropReasonsText,
-  forwardFindings,
-  notCollectedText,
-  type ForwardFinding,
-} from '../../../core/verdict/index.ts';
+import { dropReasonsText, forwardFindings, type ForwardFinding } from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
@@ -137,9 +132,7 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
       dropped,
       why: [
         dropped > 0 ? dropReasonsText(drops) : '',
-        findings.has('forwardNotDeclared')
-          ? notCollectedText(status.why)
-          : whyOf(status, { isSlow, isPassed: rank > notices.length }),
+        whyOf(status, { isSlow, isPassed: rank > notices.length }),
         ...notices,
       ]
         .filter((why) => why !== '')
