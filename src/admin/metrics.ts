@@ -322,12 +322,12 @@ export const METRICS: readonly Metric[] = [
   gauge(
     'store_whole_timestamp_seconds',
     'When a check last found the store whole, in seconds since 1970; 0 if none has.',
-    ({ status }) => Math.floor((status.integrity?.wholeAt ?? 0) / 1000),
+    ({ status }) => Math.floor((status.integrity.wholeAt ?? 0) / 1000),
   ),
   gauge(
     'store_lost_messages',
     'Damaged messages that the pair has given up, until an operator confirms the loss.',
-    ({ status }) => lostMessages(status.integrity?.lost ?? []),
+    ({ status }) => lostMessages(status.integrity.lost),
   ),
   counter(
     'takeovers',
@@ -350,7 +350,7 @@ export const METRICS: readonly Metric[] = [
     Number(status.peer.state !== 'DEAD'),
   ),
   gauge('need_met', 'Requirements for a takeover, by name. 1: this server meets it.', ({ status }) =>
-    (status.looks ?? []).flatMap(({ need, isMet }) => (isMet === null ? [] : [[{ need }, Number(isMet)]])),
+    status.looks.flatMap(({ need, isMet }) => (isMet === null ? [] : [[{ need }, Number(isMet)]])),
   ),
   gauge(
     'replication_lag_entries',
@@ -467,20 +467,16 @@ export const METRICS: readonly Metric[] = [
     ({ status }) => status.disk?.free ?? null,
   ),
   gauge('store_disk_bytes', 'Size of the disk of the store.', ({ status }) => status.disk?.size ?? null),
-  gauge(
-    'memory_limit_bytes',
-    'Memory that the server may use.',
-    ({ status }) => status.memory?.limit.bytes ?? null,
-  ),
+  gauge('memory_limit_bytes', 'Memory that the server may use.', ({ status }) => status.memory.limit.bytes),
   gauge(
     'state_memory_bytes',
     'Memory that the lasting state takes.',
-    ({ status }) => status.memory?.state.bytes ?? null,
+    ({ status }) => status.memory.state.bytes,
   ),
   gauge(
     'state_memory_max_bytes',
     'Memory for the lasting state. At this limit, the pair refuses what would add to it.',
-    ({ status }) => status.memory?.state.bytesMax ?? null,
+    ({ status }) => status.memory.state.bytesMax,
   ),
   processMetric(
     'cpu_seconds_total',

@@ -108,7 +108,7 @@ export type ServerStatus = ReportedStatus &
 
 /** Says how the server's store is damaged; undefined if no damage is known. */
 export const damageOf = (status: ServerStatus | null): string | undefined =>
-  status?.looks?.find(({ need, isMet }) => need === 'integrity' && isMet === false)?.why;
+  status?.looks.find(({ need, isMet }) => need === 'integrity' && isMet === false)?.why;
 
 /** Returns true if this server is active. */
 export const isServing = (status: ServerStatus): boolean => serves(status.state);

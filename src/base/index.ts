@@ -138,6 +138,7 @@ export {
   featureOfSettings,
   mapQueueSettings,
   QUEUE_DEFAULTS,
+  BACKOFF_KEYS,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
   queueSettingText,

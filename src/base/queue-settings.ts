@@ -176,6 +176,14 @@ export const featureOfSettings = (given: Readonly<Partial<Record<QueueSettingKey
     QUEUE_SETTING_KEYS.filter((key) => given[key] !== undefined).map((key) => QUEUE_SETTINGS[key].feature),
   );
 
+/** These have no effect while `redeliveryDelay` is 0. */
+export const BACKOFF_KEYS: readonly QueueSettingKey[] = [
+  'redeliveryImmediate',
+  'redeliveryMultiplier',
+  'redeliveryDelayMax',
+  'keepOrder',
+];
+
 /** Returns the value as it can be typed. */
 export function queueSettingText(key: QueueSettingKey, value: string | number | boolean): string {
   const option = QUEUE_SETTINGS[key];

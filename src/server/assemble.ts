@@ -182,7 +182,6 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       yield* queueReportsOf({
         broker,
         drops,
-        declarations,
         queueMeter,
         resolver: opened.resolver,
         profile: running.current,

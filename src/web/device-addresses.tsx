@@ -43,7 +43,7 @@ export function DeviceAddressesCard(): JSX.Element | null {
 /** If a server listens on all its addresses, the other one knows which of them is meant for clients. */
 function urlsOf(pair: PairResponse, listener: string): string[] {
   const [primary, secondary] = SERVERS.map((server) =>
-    pair[server]?.listeners?.find(({ name }) => name === listener),
+    pair[server]?.listeners.find(({ name }) => name === listener),
   );
   const found = { primary, secondary };
   return SERVERS.map((server) => {

@@ -83,7 +83,7 @@ const Explanation = ({ entry: { text, todo, area, causes } }: Readonly<{ entry: 
   <div>
     <p>{text}</p>
     <p class="soft">
-      {withInstanceHint(todo)} <a href={`#manual/problem/${area}/${causes?.[0] ?? ''}`}>Read more</a>
+      {withInstanceHint(todo)} <a href={`#manual/problem/${area}/${causes[0] ?? ''}`}>Read more</a>
     </p>
   </div>
 );

@@ -8,6 +8,7 @@ import { request } from 'node:https';
 import { connect, createServer as createRelay, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type AdminOptions } from '../../src/admin/index.ts';
+import { LAST_RELEASE } from '../../src/base/index.ts';
 import { keyedServer, TlsPort } from '../../src/io/tls-port/index.ts';
 import type { Endpoints } from '../../src/server/api/endpoints.ts';
 import { freePort } from '../support/free-ports.ts';
@@ -248,17 +249,28 @@ test('a program that answers without TLS gets no request, and so no token', asyn
   expect(seen).toEqual([]);
 });
 
-test('what an earlier release can not do is said with what to do instead, and not as a path', async () => {
-  const { port, close } = await openAdmin({ ...adminOptions({}), routes: {} });
+test('a request that the server does not have, or refuses for its format, says to finish the upgrade', async () => {
+  const refusal = { kind: 'refused', code: 'LS_QUEUE_FORMAT', why: 'send it again with raiseFormat: true' };
+  const all = adminOptions({ 'POST /reload': () => refusal });
+  const { port, close } = await openAdmin({ ...all, routes: { 'POST /reload': all.routes['POST /reload'] } });
   onTestFinished(close);
   const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
-  await expect(
-    client.post('/restart', { why: 'an upgrade' }, { ifOld: 'stop it and start it as before' }),
-  ).rejects.toThrow(/runs an older release that does not support this: stop it and start it as before/);
-  await expect(client.get('/services')).rejects.toMatchObject({
-    code: 'LS_ADMIN_OLD',
-    message: expect.stringContaining('upgrade that server') as string,
-  });
+  const [code, advice] = ['LS_ADMIN_OLD', expect.stringContaining('Finish the upgrade')];
+  await expect(client.get('/services')).rejects.toMatchObject({ code, message: advice });
+  expect(await client.post('/reload', { why: 'a test' })).toEqual({ kind: 'refused', code, why: advice });
+});
+
+test('the status of a server before the last release is refused with both ways on', async () => {
+  const clientOf = async (version: string) => {
+    const { port, close } = await openAdmin(adminOptions({ 'GET /status': () => ({ ...passive, version }) }));
+    onTestFinished(close);
+    return new AdminClient({ host: '127.0.0.1', port, secret: SECRET });
+  };
+  const old = await clientOf('0.7.0');
+  await expect(old.status()).rejects.toThrow(/release 0\.7\.0.* upgrade to that first.* stop both servers/);
+  expect(await old.statusOrTooOld()).toMatchObject({ code: 'LS_ADMIN_TOO_OLD', server: passive.server });
+  for (const version of [LAST_RELEASE, '10.0.0'])
+    expect(await (await clientOf(version)).status()).toMatchObject({ version });
 });
 
 test('questions go by one connection, which may end between two of them; an order has one of its own', async () => {

@@ -4,7 +4,6 @@ import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
 import { filterWarning } from '../../src/base/index.ts';
 import * as servers from '../../src/cli/access/servers.ts';
-import * as format from '../../src/cli/confirm-format.ts';
 import * as conditions from '../../src/cli/messages/condition-flags.ts';
 import { retainedLines } from '../../src/cli/messages/retained.ts';
 import { queueWarning } from '../../src/cli/messages/watch.ts';
@@ -103,25 +102,9 @@ test('a list from the standby says what is unknown', async () => {
   );
 });
 
-test('a standby with release 0.4.0 does not get a command that it would call invalid', async () => {
-  const server = (state: object, post: () => unknown) => ({
-    get: () => ({ isFormatRaised: true, ...state }),
-    post,
-    copy: () => ({ abort: () => undefined }),
-  });
-  vi.spyOn(servers, 'serversOf').mockResolvedValue({
-    own: server({ isServing: false }, () => Promise.reject(new Error('not valid'))),
-    peer: server({ isServing: true, format: 4 }, () => ({ kind: 'done' })),
-  } as never);
-  expect(await requests.sendCommand({} as never, { type: 'resume', name: 'e' })).toEqual({
-    kind: 'done',
-  });
-});
-
 test('a command that removes messages refuses 3M, and one that reads them only warns', async () => {
   vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const runTask = vi.spyOn(tasks, 'runTask').mockResolvedValue(null);
-  vi.spyOn(conditions, 'serversForNewConditions').mockResolvedValue({} as never);
   for (const words of [
     ['remove', 'e'],
     ['return', 'e'],

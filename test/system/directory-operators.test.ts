@@ -141,7 +141,6 @@ test(
     await page.getByRole('button', { name: 'Groups' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Group', { exact: true }).fill('Ventes, Région');
-    await dialog.getByLabel('I agree to the new format').check();
     await dialog.getByRole('button', { name: 'Add to the group' }).click();
     await page.getByRole('button', { name: 'Add a group rule' }).click();
     await dialog.getByLabel('Group', { exact: true }).fill('ORDERS');

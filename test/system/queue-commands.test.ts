@@ -41,10 +41,6 @@ for (const isLong of [false, true])
 
       const first = start(`bin/lockstep pair --profile ${folder.profile}`);
       const pid = /kill -9 (\d+)/.exec(await first.line(/kill -9/))?.[1] ?? '';
-      expect(await lockstep('queue create orders')).toMatch(/^5 .*back to release 0\.3\.0.*add --yes/s);
-      // The shipped pair does not ask, because it has an AMQP listener.
-      for (const words of ['create', 'delete'])
-        expect(await lockstep(`queue ${words} first --yes`)).toMatch(/^0 /);
       const outputs = [];
       for (const line of new ManualPage('../README.md').block('Try a queue', 'queue create'))
         outputs.push(await type(line.replace('PID', pid)));
@@ -110,7 +106,6 @@ for (const isLong of [false, true])
       expect(await lockstep('queue list')).toMatch(/^0 queue +ready .*\njobs +1 .* no consumer$/);
       const log = await lockstep('log --orders');
       expect(log).toMatch(/browse.*dead letters of queue "orders", the payload of 0/);
-      expect(log).not.toContain('raiseFormat');
       expect(client.connected).toBe(true);
     },
   );

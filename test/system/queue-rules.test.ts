@@ -13,14 +13,13 @@ import { scratchDirectory } from '../support/scratch-directory.ts';
 
 afterAll(closeBrowser);
 
-test('each way to add a family asks for the new format once, and warns of a literal star', async () => {
+test('each way to add a family works, and warns of a literal star', async () => {
   const { pair, active, passive } = await protectedPair();
   const file = join(await scratchDirectory('rules'), 'access.yaml');
   const rules = ['allow * both $queue/#', 'deny * both queues#B/*', 'deny * both $queue/D.*'];
   await writeFile(file, `rules:\n${rules.map((rule) => `  - ${rule}\n`).join('')}`);
   const byCommand = () => pair.run('rule add', passive, ['deny', '*', 'both', 'queues#A.*']);
   const byFile = () => pair.run('access add', passive, [file]);
-  for (const add of [byCommand, byFile]) expect((await add()).output).toContain('LS_CLI_ASK');
 
   const page = await signedIn(pair, active);
   await page.getByRole('link', { name: 'Access', exact: true }).click();
@@ -29,7 +28,6 @@ test('each way to add a family asks for the new format once, and warns of a lite
   await dialog.getByLabel('User, or * for everybody').fill('*');
   await dialog.getByLabel('Effect').selectOption('deny');
   await dialog.getByLabel('Queues', { exact: true }).fill('C.*');
-  await dialog.getByLabel('I agree to the new format').check();
   await dialog.getByRole('button', { name: 'Add the rule' }).click();
   await page.getByText('queues#C.*').waitFor();
 

@@ -110,11 +110,9 @@ test('an operator creates a queue, pages through its messages without consuming 
   const page = await opened('queues');
   const dialog = page.getByRole('dialog');
   await button(page, 'Create a queue …').click();
-  await dialog.getByText('can no longer go back to release 0.3.0').waitFor();
+  await dialog.waitFor();
   await page.keyboard.type('orders');
   await dialog.getByLabel('Maximum messages').fill('many');
-  expect(await button(dialog, 'Create the queue').isDisabled()).toBe(true);
-  await dialog.getByLabel('I agree').check();
   await button(dialog, 'Create the queue').click();
   await dialog.getByRole('status').getByText('messagesMax').waitFor();
   expect(await axeViolations(page)).toEqual([]);

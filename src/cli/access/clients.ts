@@ -1,6 +1,6 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
-import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
+import { LIST_MS_MAX } from '../../admin/index.ts';
 import { bytesText, minuteText, pluralText, jmsProtocolText, type ServerName } from '../../base/index.ts';
 import { stallText } from '../../core/verdict/index.ts';
 import { sendToActive, readFromActive, printRefusal, type Servers } from './active-server.ts';
@@ -195,7 +195,7 @@ const TRANSIENT_MAX = 20;
 /** Lists the first connected clients whose sessions end with their connections, as those of most JMS programs do. */
 async function transientLines(server: ServerName, options: TargetOptions): Promise<string[]> {
   const { clients, next } = await fetchClients(server, options, { all: 'yes' });
-  const rows = clients.filter(({ isDurable }) => isDurable === false);
+  const rows = clients.filter(({ isDurable }) => !isDurable);
   return [
     ...(rows.length === 0 ? [] : ['connected without a stored session:']),
     ...rows.slice(0, TRANSIENT_MAX).map((row) => `  ${lineOf(row)}`),
@@ -270,7 +270,7 @@ const disconnectText = ({ at, why }: NonNullable<Details['left']>): string =>
   `${minuteText(at)}: ${stripUnprintable(why)}`;
 
 function expiryText({ isDurable, endsAt, unusedSince }: Row): string {
-  if (isDurable === false) return 'with its connection';
+  if (!isDurable) return 'with its connection';
   if (endsAt !== null) return minuteText(endsAt);
   return unusedSince === null ? 'not while its client is connected' : 'never';
 }

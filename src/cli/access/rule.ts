@@ -42,7 +42,7 @@ async function listRules(
   options: TargetOptions & Readonly<{ for?: string; json: boolean }>,
 ): Promise<void> {
   const user = options.for;
-  const { users, rules, warnings = [] } = await listAccess(server, options);
+  const { users, rules, warnings } = await listAccess(server, options);
   const found = users.find(({ name }) => name === user);
   if (user !== undefined && found === undefined)
     console.error(

@@ -10,8 +10,6 @@ export type DrillKind = 'switchover' | 'kill' | 'freeze';
 
 /** Returns null if the server may be killed or frozen. */
 export function whyNotLocal({ server, host, pid, isStartedAgain }: ServerStatus): string | null {
-  if (host === undefined || isStartedAgain === undefined)
-    return `the ${server} runs a release that does not report its machine; upgrade it`;
   if (host !== hostname())
     return `the active server, the ${server}, runs on ${host}. Start the drill there, or switch over first`;
   if (!isStartedAgain)

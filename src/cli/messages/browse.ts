@@ -15,7 +15,7 @@ import { serverCommand, type BodyOf, type ResponseOf, type TargetOptions } from 
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { parseMessageNumber } from '../terminal/message-numbers.ts';
-import { conditionsOf, hasConditions, withConditions, type ConditionFlags } from './condition-flags.ts';
+import { conditionsOf, withConditions, type ConditionFlags } from './condition-flags.ts';
 
 type Where = Pick<BodyOf<'POST /browse'>, 'source' | 'name'>;
 type Page = Omit<Extract<ResponseOf<'POST /browse'>, { kind: 'done' }>, 'kind'>;

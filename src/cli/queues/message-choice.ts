@@ -1,8 +1,6 @@
 /** Defines the arguments and flags that choose messages of a queue. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { deadLetterQueueOf, sourceQueueOf, countWithNoun } from '../../base/index.ts';
-import type { Servers } from '../access/active-server.ts';
-import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { conditionsOf, withConditions, type ConditionFlags } from '../messages/condition-flags.ts';
 import type { Progress } from '../messages/message-task.ts';

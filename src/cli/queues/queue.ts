@@ -128,7 +128,8 @@ async function listQueues(search: string, flags: ListFlags): Promise<void> {
   const page = await fetchQueues(flags, null, flags.shared ? { shared: 'yes' } : {});
   const now = page.pairTime;
   warnOfStandby(page, flags);
-  // A standby does not know which queues are moving, so none is left out.
+  if (flags.stalled && !page.isServing)
+    console.error('warning: --stalled has no effect, because it needs an active server');
   const found = page.queues.filter(
     ({ name, stall }) => isQueueFound(name, search) && !(flags.stalled && stall === null),
   );

@@ -44,7 +44,7 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
     'lock',
     ({ lock }) => {
       const silent = site?.kind === 'witness' ? 'the witness' : 'its keeper';
-      const held = typeof lock.reliefFile === 'string' ? 'held (relief file)' : 'held';
+      const held = lock.reliefFile !== null ? 'held (relief file)' : 'held';
       return `${lock.isHeld ? held : 'not held'}${lock.isKeeperAlive ? '' : `, ${silent} is not responding`}`;
     },
   ],
@@ -66,7 +66,7 @@ const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['disk space', (s) => checkText(s, 'room')],
   ['open files', (s) => checkText(s, 'descriptors')],
   ['store', (s) => s.store.path],
-  ['store check', (s) => s.looks?.find(({ need }) => need === 'integrity')?.value ?? '-'],
+  ['store check', (s) => s.looks.find(({ need }) => need === 'integrity')?.value ?? '-'],
   ['store id', (s) => s.store.storeId],
   ['process', (s) => `${s.pid}, version ${s.version}`],
 ];
@@ -78,13 +78,7 @@ const OPTIONAL_ROWS: readonly Row[] = [
     'gateway',
     (s) => (s.lock.kind === 'witness' && s.gateway.lastAnswered === false ? gatewayCheckText(s) : ''),
   ],
-  [
-    'memory',
-    ({ memory }) =>
-      memory === undefined
-        ? ''
-        : `state ${bytesText(memory.state.bytes)} of ${bytesText(memory.state.bytesMax)}`,
-  ],
+  ['memory', ({ memory }) => `state ${bytesText(memory.state.bytes)} of ${bytesText(memory.state.bytesMax)}`],
   ['producers', (s) => throttlingText(s.replication) ?? ''],
   ['disk', (s) => optionalCheckText(s, 'disk')],
   ['disk speed', (s) => optionalCheckText(s, 'speed')],
@@ -181,7 +175,7 @@ function servicesText(services: NonNullable<ServerStatus['services']>): string {
   return [...others, ...(waiting > 0 ? [`standby for ${waiting}`] : [])].join('; ');
 }
 
-function shareText({ share, looks = [] }: ServerStatus): string {
+function shareText({ share, looks }: ServerStatus): string {
   const check = looks.find(({ need }) => need === 'share');
   const record = share.recordVersion === null ? 'no record yet' : `record ${share.recordVersion}`;
   const reachability = share.isReachable ? 'reachable' : 'not responding';
@@ -190,14 +184,14 @@ function shareText({ share, looks = [] }: ServerStatus): string {
 
 /** Returns `-` if this server does not report the value. */
 const checkText = (status: ServerStatus, need: string): string => {
-  const check = status.looks?.find((one) => one.need === need);
+  const check = status.looks.find((one) => one.need === need);
   return check === undefined ? '-' : `${check.value}${agoText(status, need)}`;
 };
 
 const optionalCheckText = (status: ServerStatus, need: string): string =>
-  status.looks?.some((one) => one.need === need) === true ? checkText(status, need) : '';
+  status.looks.some((one) => one.need === need) ? checkText(status, need) : '';
 
-function agoText({ looks = [] }: ServerStatus, need: string): string {
+function agoText({ looks }: ServerStatus, need: string): string {
   const check = looks.find((one) => one.need === need);
   return check === undefined ? '' : `, checked ${durationText(Date.now() - check.at)} ago`;
 }

@@ -90,7 +90,7 @@ export function summaryScreen({
 /** Returns true if the only server that responds is new, and has found no pair on the share. */
 function isFirstStart({ primary, secondary }: PairStatus): boolean {
   const alone = primary === null ? secondary : secondary === null ? primary : null;
-  if (alone === null || alone.looks?.some(({ isMet }) => isMet === false) === true) return false;
+  if (alone === null || alone.looks.some(({ isMet }) => isMet === false)) return false;
   return alone.stamp.epoch === 0 && alone.share.isReachable && alone.share.recordVersion === null;
 }
 
@@ -149,7 +149,7 @@ function serverCells(
 function shareCells(both: readonly (ServerStatus | null)[]): readonly [does: string, more: string] {
   const responding = both.filter((one) => one !== null);
   if (responding.length === 0) return ['unknown', ''];
-  const unreachable = responding.filter(({ share, looks = [] }) => {
+  const unreachable = responding.filter(({ share, looks }) => {
     const check = looks.find(({ need }) => need === 'share');
     return !share.isReachable || check?.isMet === false;
   });
@@ -157,12 +157,12 @@ function shareCells(both: readonly (ServerStatus | null)[]): readonly [does: str
   const relief =
     typeof holder?.lock.reliefFile === 'string' ? ' (relief file: the old lock is not free yet)' : '';
   const refused = responding
-    .flatMap(({ looks = [] }) => looks)
+    .flatMap(({ looks }) => looks)
     .find(({ need, isMet }) => need === 'lock' && isMet === false);
   const none = refused === undefined ? 'no responding server holds the lock' : `lock: ${refused.value}`;
   const lock = holder === undefined ? none : `lock held by ${holder.server}${relief}`;
   if (unreachable.length === 0) return ['available', lock];
-  const [value, ...others] = unreachable.map(({ share, looks = [] }) =>
+  const [value, ...others] = unreachable.map(({ share, looks }) =>
     share.isReachable ? looks.find(({ need }) => need === 'share')?.value : undefined,
   );
   // For example `empty`: it responds, but without the record of this pair.
@@ -184,7 +184,7 @@ function unresponsiveLines(both: readonly (ServerStatus | null)[]): string[] {
 function countLine(both: readonly (ServerStatus | null)[]): string[] {
   const responding = both.filter((one) => one !== null);
   const serving = responding.find(({ state }) => /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(state));
-  const disks = responding.flatMap(({ looks = [] }) => looks.filter(({ need }) => need === 'room'));
+  const disks = responding.flatMap(({ looks }) => looks.filter(({ need }) => need === 'room'));
   const counts = [
     ...(serving === undefined
       ? []

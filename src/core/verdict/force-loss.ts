@@ -48,8 +48,8 @@ const isBehindMark = ({ share, stamp }: ReportedStatus): boolean =>
   isNewer(share.mark?.stamp ?? stamp, stamp);
 
 function newestOf(own: ReportedStatus, peer: ReportedStatus | null): StampSource | null {
-  const { mark = null } = own.share;
-  const { stamp = null, since, state } = own.peer;
+  const { mark } = own.share;
+  const { stamp, since, state } = own.peer;
   const sources: (StampSource | null)[] = [
     peer === null ? null : { stamp: peer.stamp, from: 'its status', at: null },
     // A store that is behind its own mark was reverted. If both were in sync, the other one has those entries.

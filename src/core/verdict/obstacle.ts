@@ -83,7 +83,7 @@ function withClearAdvice(own: ReportedStatus, peer: ReportedStatus | null, found
   };
 }
 
-export const hasForeignRecord = ({ looks = [] }: ReportedStatus): boolean => looks.some(isRecordForeign);
+export const hasForeignRecord = ({ looks }: ReportedStatus): boolean => looks.some(isRecordForeign);
 
 /** The advice if no obstacle is known. */
 export const CHECK_LOGS = {
@@ -140,7 +140,7 @@ function claimObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obst
 }
 
 function shareObstacleOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle | null {
-  const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
+  const share = own.looks.find(({ need, isMet }) => need === 'share' && isMet === false);
   const { name, ifSilent } = lockLabels(own.lock);
   if (share === undefined && own.share.isReachable) return null;
   const why = share?.why ?? `the ${name} is not responding`;

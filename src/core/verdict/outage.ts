@@ -16,7 +16,7 @@ export function outageOf(own: ReportedStatus): Outage | null {
   const active = activeOf(own);
   if (active === null) return null;
   const other = otherServer(active);
-  if (own.isHoldingBack === true) {
+  if (own.isHoldingBack) {
     const share = firstAmong(unmetNeedsOf(own), ['share', 'lock']);
     const { name, where, toCheck } = lockLabels(own.lock);
     return {
@@ -67,7 +67,6 @@ function activeOf({ server, state, peer }: ReportedStatus): ServerName | null {
 }
 
 function unmetNeedOf(own: ReportedStatus, server: ServerName, need: string): Omit<UnmetNeed, 'need'> | null {
-  const unmetNeeds =
-    own.server === server ? own.looks?.filter(({ isMet }) => isMet === false) : own.peerLacks;
+  const unmetNeeds = own.server === server ? own.looks.filter(({ isMet }) => isMet === false) : own.peerLacks;
   return unmetNeeds?.find((unmet) => unmet.need === need) ?? null;
 }

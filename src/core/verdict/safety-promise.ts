@@ -34,11 +34,11 @@ const seesActive = ({ state, peer }: ReportedStatus): boolean =>
 function hasEverything(own: ReportedStatus): boolean {
   if (seesActive(own) || own.lock.isPeers === true) return true;
   if (whyOutOfDate(own) !== null || !own.isNamed || own.restoredBackupAt !== undefined) return false;
-  const isRecordBad = own.looks?.some(
+  const isRecordBad = own.looks.some(
     (look) =>
       isRecordLost(look) || isRecordForeign(look) || (look.need === 'share' && look.value === 'damaged'),
   );
-  return own.state === 'PASSIVE' || (own.share.isReachable && isRecordBad !== true);
+  return own.state === 'PASSIVE' || (own.share.isReachable && !isRecordBad);
 }
 
 const suspectsLoss = (own: Status): boolean =>

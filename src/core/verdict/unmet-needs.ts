@@ -3,13 +3,11 @@ import { NEEDED_ALONE, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 export const unmetNeedsOf = ({ looks }: ReportedStatus): readonly UnmetNeed[] =>
-  (looks ?? [])
-    .filter(({ isMet }) => isMet === false)
-    .map(({ need, why, remedy }) => ({ need, why, remedy }));
+  looks.filter(({ isMet }) => isMet === false).map(({ need, why, remedy }) => ({ need, why, remedy }));
 
 /** `peer`: null if it is not responding. */
 export const unmetNeedsOfPeer = (own: ReportedStatus, peer: ReportedStatus | null): readonly UnmetNeed[] =>
-  peer?.looks === undefined ? (own.peerLacks ?? []) : unmetNeedsOf(peer);
+  peer === null ? (own.peerLacks ?? []) : unmetNeedsOf(peer);
 
 /** Returns the first of `unmet` that is among `needs`. The default: those without which no server continues alone. */
 export const firstAmong = (unmet: readonly UnmetNeed[], needs = NEEDED_ALONE): UnmetNeed | undefined =>

@@ -25,8 +25,7 @@ export class AckHealth {
     this.#interruptedMs = state === 'ACTIVE' ? Math.min(Math.max(0, sum), TOLERATED_MS) : 0;
     this.#isInterrupted = this.#interruptedMs >= (this.#isInterrupted ? 1 : TOLERATED_MS);
     // The verdict has other words for these.
-    if (state !== 'ACTIVE' || (isHoldingBack === true && peer.state !== 'PASSIVE'))
-      return checkPassed('no obstacle');
+    if (state !== 'ACTIVE' || (isHoldingBack && peer.state !== 'PASSIVE')) return checkPassed('no obstacle');
     if (replication !== undefined && replication.stalledMs >= TOLERATED_MS) {
       const [cause, remedy] = CAUSES[replication.waitsFor ?? 'standby'];
       const why = `no message has been acknowledged for ${TOLERATED_MS / 1000} s or longer; the oldest is waiting for ${cause}`;

@@ -49,7 +49,7 @@ const responseSchema = z.object({
       server: serverNameSchema.nullable().describe('The server that reported it.'),
       word: word.nullable().describe('The verdict, if the event is one.'),
       text: z.string(),
-      label: z.string().describe('The type in plain words.'),
+      label: z.string().optional().describe('The type in plain words. Absent for a verdict.'),
     }),
   ).describe('Newest first.'),
   missing: z.string().nullable().describe('Why the events of the other server are missing.'),

@@ -5,7 +5,7 @@
 import { requireMemory } from './require-memory.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { LIMITS, required, topicStyleIn } from '../../base/index.ts';
+import { BACKOFF_KEYS, LIMITS, required, topicStyleIn } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -168,13 +168,6 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
 
 const SUBSCRIPTION_ADVICE =
   'a durable subscription takes its settings from the profile. Add its name or a pattern to queueSettings, and run `lockstep apply`';
-
-const BACKOFF_KEYS = [
-  'redeliveryImmediate',
-  'redeliveryMultiplier',
-  'redeliveryDelayMax',
-  'keepOrder',
-] as const;
 
 type Plan = Readonly<{ queue: DeclaredQueue; isAdopting: boolean; warnings: readonly string[] }>;
 

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
 import { deadLetterQueueOf } from '../../core/broker/index.ts';
 import type { DropAccount } from '../../core/verdict/index.ts';
-import { DROP_ACCOUNTS, profileQueues } from '../../runtime/queues/index.ts';
+import { DROP_ACCOUNTS } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { fillOf } from '../queues/queue-flow.ts';
 

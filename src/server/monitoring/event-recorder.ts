@@ -120,7 +120,7 @@ export class EventRecorder {
     this.emit({ type: 'peer', fields: { present, previous: isStopped ? 'STOPPED' : previous } }, at);
   }
 
-  #updateNeeds({ looks = [], lock: { kind: lock = 'share' } }: ReportedStatus): void {
+  #updateNeeds({ looks, lock: { kind: lock = 'share' } }: ReportedStatus): void {
     for (const { need, isMet, why, remedy } of looks) {
       const reported = this.#unmetNeeds.get(need);
       if (isMet === false) {

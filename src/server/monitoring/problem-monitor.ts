@@ -61,7 +61,7 @@ export class ProblemMonitor extends Monitor {
     this.#deps.refresh();
     const { problems, more } = openProblems(pair, now);
     for (const problem of more === 0 ? problems : [...problems, unlisted(more, now)]) {
-      const [known, { causes = [] }] = [ended.get(problem.subject)?.causes ?? [], problem];
+      const [known, { causes }] = [ended.get(problem.subject)?.causes ?? [], problem];
       ended.delete(problem.subject);
       const hasNewCause = causes.some((cause) => !known.includes(cause));
       const hasLostCause = known.some((cause) => !causes.includes(cause));
@@ -80,7 +80,7 @@ export class ProblemMonitor extends Monitor {
     return this.#deps.clock.now() < this.#quickUntil && this.#open.size > 0 ? QUICK_POLL_MS : POLL_MS;
   }
 
-  #announce({ subject, area, name, causes = [], severity, text: why, todo, command }: Problem): void {
+  #announce({ subject, area, name, causes, severity, text: why, todo, command }: Problem): void {
     this.#deps.recorder.announce({
       type: 'problem',
       fields: {
@@ -107,7 +107,7 @@ const unlisted = (count: number, since: number): Problem => ({
 });
 
 /** Returns false if a problem or one of its causes may be missing from the list although it is not over. */
-function wouldShow(pair: Pair, { area, name, server, causes = [] }: Problem, now: number): boolean {
+function wouldShow(pair: Pair, { area, name, server, causes }: Problem, now: number): boolean {
   if (server !== null) return pair[server] !== null;
   const isLimit = causes.includes('limitNear') || causes.includes('limitReached');
   if (area !== 'queue' && area !== 'forward' && area !== 'service' && !isLimit) return true;

@@ -84,7 +84,7 @@ export class StatusCollector {
   /** Returns what clients can read about the pair below `$SYS/`. */
   sysPairView(): SysPairView {
     const status = this.current();
-    const { server, state, epoch, peer, inSync, lag, lock, looks = [] } = status;
+    const { server, state, epoch, peer, inSync, lag, lock, looks } = status;
     const found = verdict(status, null);
     return {
       server,

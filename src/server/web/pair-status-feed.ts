@@ -53,9 +53,10 @@ export type PairOverview = Readonly<{
   secondary: ServerStatus | null;
   /** Address of the other server's web console; null if it has none. */
   otherPage: string | null;
-  /** `todo`: that of the verdict, with regard to these problems. */
-  open: OpenProblems & Readonly<{ todo: string }>;
 }>;
+
+/** `todo`: that of the verdict, with regard to these problems. */
+type PairReport = PairOverview & Readonly<{ open: OpenProblems & Readonly<{ todo: string }> }>;
 
 /** Returns an event as a viewer may see it. */
 type Redact = (event: PairEvent) => PairEvent;
@@ -116,7 +117,7 @@ export class PairStatusFeed {
   }
 
   /** The same with all queues. */
-  async complete(): Promise<PairOverview> {
+  async complete(): Promise<PairReport> {
     return withAllQueues(withProblems(await this.current()), this.#deps.allQueues);
   }
 
@@ -199,7 +200,7 @@ export class PairStatusFeed {
     this.#send((isComplete) => (isComplete ? (long ??= this.#longLine(pair)) : short()));
   }
 
-  async #longLine(brief: PairOverview): Promise<readonly Buffer[]> {
+  async #longLine(brief: PairReport): Promise<readonly Buffer[]> {
     const pair = await withAllQueues(brief, (of) => this.#recentQueues(of));
     return turnsOf(this.#deps.clock).run(jsonLine({ pair }, this.#encoded));
   }
@@ -269,7 +270,7 @@ export class PairStatusFeed {
   }
 }
 
-const withProblems = (pair: PairOverview): PairOverview => ({
+const withProblems = (pair: PairOverview): PairReport => ({
   ...pair,
   open: {
     ...openProblems(pair, pair.at),
@@ -282,10 +283,7 @@ function shortLine(value: unknown): () => Buffer[] {
   return () => pieces;
 }
 
-async function withAllQueues(
-  pair: PairOverview,
-  list: PairStatusFeedDeps['allQueues'],
-): Promise<PairOverview> {
+async function withAllQueues(pair: PairReport, list: PairStatusFeedDeps['allQueues']): Promise<PairReport> {
   const completed = async (status: ServerStatus | null): Promise<ServerStatus | null> => {
     if (status?.moreQueues === undefined) return status;
     const [{ moreQueues: _, ...rest }, queues] = [status, await list(status)];

@@ -30,7 +30,7 @@ const whoText = ({ who, isGroup }: Rule): string => (isGroup ? `the group ${who}
 
 export function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
   const rules = access?.rules ?? [];
-  const warnings = new Map(access?.warnings?.map(({ rule, text }) => [JSON.stringify(rule), text]));
+  const warnings = new Map(access?.warnings.map(({ rule, text }) => [JSON.stringify(rule), text]));
   // The list may be too long to show a new rule.
   const lastWarning = useSignal<string | undefined>(undefined);
   const added = (warning: string | undefined): void => {
@@ -78,7 +78,7 @@ export function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
       {rules.length === 0 ? null : (
         <DataTable columns={columns} rows={rules.slice(0, ROWS_MAX)} keyOf={(rule) => JSON.stringify(rule)} />
       )}
-      <More count={access?.counts?.rules ?? rules.length} command="lockstep rule list" />
+      <More count={access?.counts.rules ?? 0} command="lockstep rule list" />
     </Card>
   );
 }

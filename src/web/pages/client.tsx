@@ -104,7 +104,7 @@ const DisconnectDialog = ({
   >
     <p>
       Its session {queuedMessages === 0 ? '' : `with ${messagesText(queuedMessages)} `}
-      {isDurable === false ? 'ends' : 'stays'}. Most clients reconnect immediately.
+      {!isDurable ? 'ends' : 'stays'}. Most clients reconnect immediately.
     </p>
   </Dialog>
 );
@@ -147,7 +147,7 @@ function whyNotEnded(row: Row | null): string | null {
   const role = whyForbidden('decide');
   if (role !== null) return role;
   if (row === null) return 'It has no session';
-  return row.isDurable === false ? 'Its session ends with its connection' : null;
+  return !row.isDurable ? 'Its session ends with its connection' : null;
 }
 
 function presence(row: Row | null): string {
@@ -206,7 +206,7 @@ function flowFacts(flow: Details['flow']): readonly Fact[] {
 }
 
 function endText({ isDurable, endsAt, unusedSince }: Row): string {
-  if (isDurable === false) return 'ends with its connection';
+  if (!isDurable) return 'ends with its connection';
   if (endsAt !== null) return `ends on ${localDateText(endsAt)}, unless the client comes back`;
   return unusedSince === null ? 'outlives its connection' : 'kept until the client returns, never expires';
 }

@@ -239,22 +239,17 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
     'disk',
     status.disk === undefined ? null : `${sizeText(status.disk.free)} free of ${sizeText(status.disk.size)}`,
   ] as const;
-  const held = status.memory?.state;
-  const memory = [
-    'memory',
-    held === undefined ? null : `state ${sizeText(held.bytes)} of ${sizeText(held.bytesMax)}`,
-  ] as const;
-  const wholeAt = status.integrity?.wholeAt;
-  const unmet = status.looks?.find(({ need, isMet }) => need === 'integrity' && isMet === false);
+  const held = status.memory.state;
+  const memory = ['memory', `state ${sizeText(held.bytes)} of ${sizeText(held.bytesMax)}`] as const;
+  const wholeAt = status.integrity.wholeAt;
+  const unmet = status.looks.find(({ need, isMet }) => need === 'integrity' && isMet === false);
   const store = [
     'store',
-    wholeAt === undefined
-      ? null
-      : unmet !== undefined
-        ? unmet.value
-        : wholeAt === null
-          ? 'not checked yet'
-          : `last found whole ${localDateText(wholeAt)}`,
+    unmet !== undefined
+      ? unmet.value
+      : wholeAt === null
+        ? 'not checked yet'
+        : `last found whole ${localDateText(wholeAt)}`,
   ] as const;
   if (isActive(state))
     return [
@@ -266,7 +261,7 @@ function rowsOf(status: ServerOverview): readonly (readonly [string, string | nu
       store,
     ];
   const missing = lag === null || lag.bytes === 0 ? null : `${sizeText(lag.bytes)} behind`;
-  const isAtRisk = status.looks?.some(({ isMet }) => isMet === false) === true;
+  const isAtRisk = status.looks.some(({ isMet }) => isMet === false);
   const percent = sync === null ? null : syncText(sync);
   return [
     ['takeover', state === 'PASSIVE' ? (isAtRisk ? 'at risk' : 'ready') : 'not possible yet'],

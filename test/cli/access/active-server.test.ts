@@ -69,7 +69,7 @@ test('where the one that serves has an earlier release, that is said, and the ot
   for (const profile of [profileOf(old, waiting), profileOf(waiting, old)]) {
     await expect(
       sendToActive(clientsOf(profile), (client) => client.post('/operators', remove)),
-    ).rejects.toThrow(/upgrade that server/);
+    ).rejects.toThrow(/Finish the upgrade/);
     expect(await readFromActive(clientsOf(profile), (client) => client.get('/operators'))).toMatchObject({
       isServing: false,
     });

@@ -9,8 +9,9 @@ export const active: ServerStatus = {
   state: 'ACTIVE',
   since,
   why: 'the record names both',
-  peer: { state: 'PASSIVE', since },
-  lock: { isHeld: true, path: '/share/lock.lck', isKeeperAlive: true },
+  peer: { state: 'PASSIVE', since, stamp: null, heardAt: null },
+  lock: { isHeld: true, path: '/share/lock.lck', reliefFile: null, isKeeperAlive: true },
+  isHoldingBack: false,
   epoch: 7,
   inSync: ['primary', 'secondary'],
   isNamed: true,
@@ -20,11 +21,28 @@ export const active: ServerStatus = {
   sync: null,
   clients: 412,
   queuedMessages: 1204,
-  share: { isReachable: true, recordVersion: 15 },
+  share: { isReachable: true, recordVersion: 15, mark: null },
   gateway: { hasEverAnswered: true, lastAnswered: true },
-  version: '0.1.0',
+  looks: [],
+  peerLacks: [],
+  version: '0.9.0',
   pid: 4711,
   host: 'srv-a',
+  isStartedAgain: true,
+  listeners: [],
+  problemsSince: {},
+  integrity: { wholeAt: null, repairs: [], lost: [] },
+  memory: {
+    limit: { bytes: 2 ** 32, source: 'machine', heapBytes: 2 ** 31 },
+    state: {
+      level: 'ample',
+      bytes: 2 ** 20,
+      bytesMax: 2 ** 30,
+      isStandbyLimit: false,
+      kinds: [],
+      offlineSessions: 0,
+    },
+  },
   store: { path: '/var/lib/lockstep/plant-a/primary/store', storeId: 'a1' },
 };
 
@@ -33,7 +51,7 @@ export const passive: ServerStatus = {
   server: 'secondary',
   state: 'PASSIVE',
   host: 'srv-b',
-  peer: { state: 'ACTIVE', since },
+  peer: { state: 'ACTIVE', since, stamp: null, heardAt: null },
   lock: { ...active.lock, isHeld: false },
 };
 
@@ -41,7 +59,7 @@ export const alone: ServerStatus = {
   ...active,
   state: 'STANDALONE',
   inSync: ['primary'],
-  peer: { state: 'DEAD', since },
+  peer: { state: 'DEAD', since, stamp: null, heardAt: null },
 };
 
 export const healthResult = (

@@ -19,7 +19,7 @@ export function QueueNote({
   // The origin is shown with the settings, and that it is full with the numbers.
   const notes = [
     ...warnings,
-    ...queueRemarks({ ...queue, origin: undefined, fill: isQueueReportFull(queue) ? 0 : queue.fill }, 'none'),
+    ...queueRemarks({ ...queue, origin: 'profile', fill: isQueueReportFull(queue) ? 0 : queue.fill }, 'none'),
     ...(deadLetters === 0 ? [] : [`it has ${countWithNoun(deadLetters, 'dead letter')}`]),
   ];
   if (!stall && notes.length === 0) return null;

@@ -1,6 +1,7 @@
 /** The effective settings of a queue with the source of each, and its addresses and origin. */
 import type { JSX } from 'preact';
 import {
+  BACKOFF_KEYS,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
   queueSettingText,
@@ -43,22 +44,17 @@ export function SettingsCards({
 /** Leaves out the details of a backoff that is off. */
 function Settings({ details }: Readonly<{ details: QueueDetails }>): JSX.Element {
   const keys = QUEUE_SETTING_KEYS.filter(
-    (key) =>
-      details[key] !== undefined &&
-      (QUEUE_SETTINGS[key].feature !== 'backoff' ||
-        key === 'redeliveryDelay' ||
-        details.redeliveryDelay !== 0),
+    (key) => details.redeliveryDelay !== 0 || !BACKOFF_KEYS.includes(key),
   );
   const columns: TableColumn<QueueSettingKey>[] = [
     { name: 'setting', cell: (key) => QUEUE_SETTINGS[key].label },
     {
       name: 'value',
-      cell: (key) =>
-        QUEUE_SETTINGS[key].words[String(details[key])] ?? queueSettingText(key, details[key] ?? ''),
+      cell: (key) => QUEUE_SETTINGS[key].words[String(details[key])] ?? queueSettingText(key, details[key]),
     },
     {
       name: 'source',
-      cell: (key) => <span class="soft source">{visibleText(details.sources?.[key] ?? '')}</span>,
+      cell: (key) => <span class="soft source">{visibleText(details.sources[key] ?? '')}</span>,
     },
   ];
   return (

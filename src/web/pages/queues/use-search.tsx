@@ -6,7 +6,6 @@ import { isDeadLetterQueue, countWithNoun } from '../../../base/index.ts';
 import { Button, Select } from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
 import { nameText } from '../../item-link.tsx';
-import { activeServer, latestPair } from '../../state.ts';
 import { TaskProgress, useTask, type BrowsedMessage, type MessageChoice } from '../messages/index.ts';
 import { FamilySearchButton, wantedSearch } from './family-search.tsx';
 
