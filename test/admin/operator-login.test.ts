@@ -13,7 +13,7 @@ test('a server with another authority or fingerprint gets no login', async () =>
   const logins: string[] = [];
   const server = createServer({ cert, key }, ({ headers }, response) => {
     logins.push(atob(headers.authorization?.replace('Basic ', '') ?? ''));
-    response.setHeader('connection', 'close').end('{}');
+    response.setHeader('connection', 'close').end(JSON.stringify({ version: '10.0.0' }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());

@@ -4,7 +4,6 @@ import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
 import { filterWarning } from '../../src/base/index.ts';
 import * as servers from '../../src/cli/access/servers.ts';
-import * as conditions from '../../src/cli/messages/condition-flags.ts';
 import { retainedLines } from '../../src/cli/messages/retained.ts';
 import { queueWarning } from '../../src/cli/messages/watch.ts';
 import * as tasks from '../../src/cli/messages/message-task.ts';
@@ -27,7 +26,6 @@ async function queue(answer: object, ...args: readonly string[]): Promise<string
   vi.spyOn(requests, 'fetchQueues').mockResolvedValue(page as never);
   vi.spyOn(requests, 'sendCommand').mockResolvedValue(answer as never);
   vi.spyOn(servers, 'serversOf').mockResolvedValue({} as never);
-  vi.spyOn(format, 'confirmFormat').mockResolvedValue(false);
   const program = new Command().exitOverride();
   addQueueCommand(program);
   await program.parseAsync(['queue', ...args, '--on', 'primary'], { from: 'user' });

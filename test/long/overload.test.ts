@@ -230,7 +230,7 @@ const INPUTS: Inputs = {
   'the limit of a queue with 300,000 messages is lowered to 1,000': async (site) => {
     const settings = { from: ['plant/#'], whenFull: 'dropOldest' };
     for (const name of ['archive', 'display'])
-      await site.api.post('/declared-queues', { type: 'create', name, settings, raiseFormat: true });
+      await site.api.post('/declared-queues', { type: 'create', name, settings });
     await send(site, 'topic://plant/7', { count: 300_000, bytes: 50 });
     await site.api.post('/declared-queues', {
       type: 'set',

@@ -35,7 +35,7 @@ test('grants and previews hold on every port, and the audit trail survives a kil
     Array.from({ length: 60 }, (_, n) => `{"protocol":"mqtt","body":"salary \\"${n}\\""}\n`).join(''),
   );
   for (const name of ['ORDERS.IN', 'PAYROLL'])
-    await pair.client(active).post('/declared-queues', { type: 'create', name, raiseFormat: true });
+    await pair.client(active).post('/declared-queues', { type: 'create', name });
   const desk = await tokenFor('desk', '--manage', 'ORDERS.*');
   const monitor = await tokenFor('monitor', '--role', 'look');
   await run('queue import', 'ORDERS.IN', file);

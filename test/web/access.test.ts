@@ -26,5 +26,4 @@ test('the page says that anybody may connect, and only if that is so', () => {
   expect(shown({ anonymous: 'allow' })).toMatch(/Anybody .* may connect .* every topic/);
   expect(shown({ anonymous: 'deny', passwordless: 'deny' })).not.toContain('Anybody');
   expect(shown({ anonymous: 'deny', passwordless: 'allow' })).toContain('Anybody who knows the name');
-  expect(shown({})).toBe('');
 });

@@ -1,4 +1,4 @@
-/** Numbers that the page shows while servers are silent, or have an older release. */
+/** Numbers that the page shows while servers are silent, and the number of clients. */
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test, vi } from 'vitest';
@@ -33,7 +33,7 @@ test('the page has one number of clients, although the chart is a few seconds ol
   expect([valueText('clients', trend), valueText('clients', undefined)]).toEqual(['5', '–']);
 });
 
-test('the clients of an older release are not "1 of 0", because it does not count them all', () => {
+test('the list of clients says how many there are in all', () => {
   const client = {
     ...{ clientId: 'press-1', user: null, address: null, unusedSince: null, endsAt: null },
     ...{ subscriptions: 0, queuedMessages: 0, queuedBytes: 0 },
@@ -42,7 +42,6 @@ test('the clients of an older release are not "1 of 0", because it does not coun
     const data = { isServing: true, clients: [client], next, from: 0, isSlowOnly: false, ...more };
     return /<h2>(.*?)<\/h2>/.exec(renderToString(h(ClientTable, { data, isStale: false })))?.[1];
   };
-  expect([title(null), title('7.0')]).toEqual(['1', '1 to 1']);
   const counted = { counts: { connected: 3, away: 4 }, matches: 5 };
   expect([title(null, counted), title('7.0', counted)]).toEqual(['1 of 7', '1 to 1 of 5']);
 });

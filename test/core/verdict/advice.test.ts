@@ -27,12 +27,6 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
   ['five minutes without progress', forward({ state: 'waits' }), 1, /connected, but stuck since 02:10/],
   ['a monitor whose clock is ahead', { ...forward({ state: 'waits' }), pairTime: now - MINUTE }, 0, /stuck/],
   ['a stopped forward', forward({ state: 'stopped', why: 'wrong password' }), 1, /wrong password/],
-  [
-    'a forward that is not declared',
-    forward({ state: 'paused', isCollecting: false, whyNot: 'old release' }),
-    1,
-    /no messages are collected: old release/,
-  ],
   ['a refused subscription', forward({ missing: 'b refuses it', todo: 'Check' }), 1, /running.*b refuses it/],
   ['a full forward', forward({ fill: 1 }), 1, /its queue is full/],
   ['a leftover forward', forward({ state: 'leftOver', why: 'in no profile' }), 0, /in no profile/],
@@ -45,8 +39,7 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
   ],
   ['old drops', forward({ drops: dropped({ age: 3 }, now - 60 * MINUTE) }), 0, null],
   ['a full queue', queue({ fill: 0.95 }), 1, /^Queue orders: .*full/],
-  ['a queue that is not declared', queue({ state: 'waits', whyNot: 'alone' }), 1, /collected: alone/],
-  ['old settings', queue({ whyNot: 'alone' }), 0, /previous settings: alone/],
+  ['a queue that is about to be declared', queue({ state: 'waits' }), 0, null],
   ['dead letters', queue({ deadLetters: 1 }), 0, /1 dead letter/],
   [
     'dropped dead letters',
@@ -84,9 +77,9 @@ test('a missing server is urgent if clients have not come back', () => {
   expect(adviceOf({ ...alone, clients: 3, lastTakeover }, null).todo).toMatch(/^This is not urgent/);
 });
 
-test('a missing server is urgent if a queue collects nothing', () => {
+test('a missing server is urgent if a queue is full', () => {
   expect(adviceOf(alone, null).todo).toMatch(/^This is not urgent/);
-  expect(adviceOf({ ...alone, ...queue({ state: 'waits' }) }, null).todo).toMatch(
+  expect(adviceOf({ ...alone, ...queue({ fill: 1 }) }, null).todo).toMatch(
     /^Start the secondary.* Also check lockstep queue list\.$/,
   );
 });

@@ -9,5 +9,7 @@ test.each([
 ])('a store with 10 entries, whose own mark is at %i, with %j in sync', (seq, inSync, loss) => {
   const mark = { holder: 'primary', stamp: { epoch: 1, seq }, at: '' };
   const own = { server: 'primary', isNamed: true, inSync, stamp: { epoch: 1, seq: 10 } };
-  expect(forceLoss({ ...own, share: { mark }, peer: { state: 'DEAD' } }, null)).toMatchObject(loss);
+  expect(forceLoss({ ...own, share: { mark }, peer: { state: 'DEAD', stamp: null } }, null)).toMatchObject(
+    loss,
+  );
 });

@@ -253,17 +253,6 @@ test('an overview gets the first users by name, and the number of all', async ()
   await expect(operator.lists('many')).rejects.toMatchObject({ code: 'LS_ADMIN_BODY' });
 });
 
-test('a family of queues needs format 5, and the consent to it', async () => {
-  const { api, formats, broker } = await queueOperator();
-  const add = (raiseFormat: boolean) =>
-    api.request('POST /access', { type: 'addRule', rule: allow('*', 'queues#HR.*'), raiseFormat });
-  expect(await add(false)).toMatchObject({ code: 'LS_QUEUE_FORMAT' });
-  formats.whyNot = 'the other server is too old';
-  expect([await add(true), broker.access.ruleCount]).toMatchObject([{ code: 'LS_QUEUE_RELEASES' }, 0]);
-  formats.whyNot = null;
-  expect([await add(true), formats.current.store]).toEqual([{ kind: 'done', rules: 1 }, 5]);
-});
-
 test('a rule that only looks like a family is added and listed with a warning', async () => {
   const operator = new Operator();
   await operator.open(rule('*', 'plant/#'));
@@ -281,15 +270,11 @@ const SALES_RULE = { ...allow('Sales', 't'), isGroup: true } as const;
 test.for([
   { type: 'addRule', rule: SALES_RULE },
   { type: 'joinGroup', name: 'ann', group: 'Sales' },
-] as const)('$type with a group needs format 5, and the consent to it', async (change) => {
-  const { api, formats, commit } = await queueOperator();
+] as const)('$type with a group accepts `raiseFormat`, and does not need it', async (change) => {
+  const { api, commit } = await queueOperator();
   commit({ type: 'access', change: user('ann') });
-  const add = (raiseFormat: boolean) => api.request('POST /access', { ...change, raiseFormat });
-  expect(await add(false)).toMatchObject({ code: 'LS_QUEUE_FORMAT' });
-  formats.whyNot = 'the other server is too old';
-  expect(await add(true)).toMatchObject({ code: 'LS_QUEUE_RELEASES' });
-  formats.whyNot = null;
-  expect([await add(true), formats.current.store]).toMatchObject([{ kind: 'done' }, 5]);
+  for (const more of [{}, { raiseFormat: true }])
+    expect(await api.request('POST /access', { ...change, ...more })).toMatchObject({ kind: 'done' });
 });
 
 test('any spelling of a group or an account finds its rules and members', async () => {

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { formatsOf } from '../../../src/core/pair/index.ts';
+import { CURRENT_FORMATS } from '../../../src/core/pair/index.ts';
 import { openLmdbState } from '../../../src/io/store/index.ts';
 import { restoreBackup, salvageMessages, type SalvagedMessage } from '../../../src/rescue/index.ts';
 import { AmqpPair, modified, selectorFilter, textMessage } from '../../support/memory/amqp-pair.ts';
@@ -40,7 +40,7 @@ test('a restored store has the same messages, subscriptions, failures and duplic
   const journal = { segmentSize: 1024 ** 2, retain: 0 };
   const log = { write: () => undefined };
   const head = await restoreBackup({ file, root, replaces: false, journal, program: 'test', log });
-  expect(head.uses).toEqual(formatsOf('amqp'));
+  expect(head.uses).toEqual(CURRENT_FORMATS);
   const path = join(root, (await readFile(join(root, 'current'), 'utf8')).trim());
   const found: SalvagedMessage[] = [];
   await salvageMessages({ kind: 'store', path }, home, async (batch) => void found.push(...batch));

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { QUEUE_SETTING_KEYS, QUEUE_SETTINGS, queueSettingText } from '../../../src/base/index.ts';
 import { ALREADY_RECEIVED } from '../../../src/core/broker/index.ts';
-import { formatsOf } from '../../../src/core/pair/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
 import {
   automaticQueue,
@@ -15,8 +14,7 @@ import { EndpointHarness } from './endpoint-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const create = (name: string, settings = {}) =>
-  ({ type: 'create', name, settings, raiseFormat: true }) as const;
+const create = (name: string, settings = {}) => ({ type: 'create', name, settings }) as const;
 const refused = (code: string) => ({ kind: 'refused', code });
 
 test('the list has each queue with its messages, readers and dead letters, and details tell why', async () => {
@@ -47,17 +45,16 @@ test('the list has each queue with its messages, readers and dead letters, and d
   });
 });
 
-test('each queue has its drops, and the reason if it is not declared as in the profile', async () => {
-  const { broker, commit, declarations, list } = await queueOperator({
+test('each queue has its drops', async () => {
+  const { broker, commit, list } = await queueOperator({
     queues: { a: TERMS, b: TERMS, c: TERMS },
     former: { b: { ...TERMS, messagesMax: 9 } },
   });
   commit({ type: 'endQueue', name: 'c' });
   broker.drops.count('a', 'full', 1);
   broker.drops.count('DLQ.a', 'full', 5);
-  declarations.whyNot = 'alone';
   const { queues } = await list();
-  expect(queues.map(({ whyNot }) => whyNot)).toEqual([undefined, 'alone', 'alone']);
+  expect(queues.map(({ state }) => state)).toEqual(['ready', 'ready', 'waits']);
   expect(queues[0]).toMatchObject({ drops: { full: 1 }, deadLetterDrops: { full: 5 } });
 });
 
@@ -117,17 +114,14 @@ test.each([
   ['q', { from: ['$SYS/#'] }, /^from: .* without \$share, \$SYS/],
   ['q', { from: ['$\u0000lockstep/#'] }, /^from: /],
   ['q', { from: Array.from({ length: 101 }, (_, n) => `t/${n}`) }, /^from: .* at most 100/],
-])(
-  'a name or setting that is not valid is refused before the format changes (%#)',
-  async (name, settings, why) => {
-    const { broker, command, formats } = await queueOperator();
-    expect(await command(create(name, settings))).toEqual({
-      ...refused('LS_QUEUE_SETTINGS'),
-      why: expect.stringMatching(why),
-    });
-    expect([broker.queues.all(), formats.current]).toEqual([[], formatsOf('declaredQueues')]);
-  },
-);
+])('a name or setting that is not valid is refused (%#)', async (name, settings, why) => {
+  const { broker, command } = await queueOperator();
+  expect(await command(create(name, settings))).toEqual({
+    ...refused('LS_QUEUE_SETTINGS'),
+    why: expect.stringMatching(why),
+  });
+  expect(broker.queues.all()).toEqual([]);
+});
 
 test('names and filters that may not mean what was typed get the warnings of a profile', async () => {
   const { command, list } = await queueOperator();
@@ -172,45 +166,35 @@ test.each(QUEUE_SETTING_KEYS)('a repeated `create` neither sets nor resets %s', 
 });
 
 test.each(['create', 'set', 'purge'] as const)(
-  'the first `%s` needs both servers, and then the consent of the operator',
+  '`%s` accepts what a command of the last release asks and sends',
   async (type) => {
-    const { command, formats, list, send, waitingIn } = await queueOperator({ former: { old: TERMS } });
+    const { command, list, send, waitingIn } = await queueOperator({ former: { old: TERMS } });
     send('old', ['kept']);
-    formats.whyNot = 'the other server is not connected. Start it';
-    for (const raiseFormat of [false, true])
-      expect(await command({ type, name: 'old', raiseFormat })).toMatchObject({
-        ...refused('LS_QUEUE_RELEASES'),
-        why: expect.stringMatching(/needs both servers.* Start it$/),
-      });
-    formats.whyNot = null;
-    expect(await command({ type, name: 'old' })).toMatchObject(refused('LS_QUEUE_FORMAT'));
     expect(await list()).toMatchObject({
-      isFormatRaised: false,
+      isFormatRaised: true,
+      format: 8,
+      whyNot: null,
       queues: [{ state: 'leftOver', messages: 1 }],
     });
     expect(await command({ type, name: 'old', raiseFormat: true })).toMatchObject({
       kind: 'done',
       messages: 1,
     });
-    expect(formats.current).toEqual(formatsOf('managedQueues'));
     // `create` and `set` take over a queue that has left the profile.
     expect([(await list()).queues[0]?.state, waitingIn('old')]).toEqual(
       type === 'purge' ? ['leftOver', []] : ['ready', ['kept']],
     );
-    formats.whyNot = 'the other server is not connected. Start it';
-    expect(await command({ type: 'create', name: 'new' })).toMatchObject({ kind: 'done' });
   },
 );
 
-test('a queue of the profile is neither changed nor deleted, even if the profile gets it while the format changes', async () => {
-  const { command, formats, profile, list } = await queueOperator({ queues: { q: TERMS } });
+test('a queue of the profile is neither changed nor deleted, even before it is declared', async () => {
+  const { command, profile, list } = await queueOperator({ queues: { q: TERMS } });
   for (const type of ['create', 'set', 'delete', 'end'] as const)
     expect(await command({ type, name: 'q' })).toMatchObject({
       ...refused('LS_QUEUE_IN_PROFILE'),
       why: expect.stringContaining('lockstep apply'),
     });
-  const { raise } = formats;
-  formats.raise = (to) => ((profile.queues['late'] = TERMS), raise(to));
+  profile.queues['late'] = TERMS;
   expect(await command(create('late'))).toMatchObject(refused('LS_QUEUE_IN_PROFILE'));
   expect((await list()).queues).toMatchObject([{ name: 'late', state: 'waits' }, { name: 'q' }]);
 });
@@ -225,7 +209,7 @@ test('a purge deletes the messages or the dead letters, counts them without an a
   reader.send(subscribePacket(1, '$queue/q'));
   await nextTurn();
   reader.received();
-  expect(await command({ type: 'purge', name: 'q', raiseFormat: true })).toMatchObject({ messages: 2 });
+  expect(await command({ type: 'purge', name: 'q' })).toMatchObject({ messages: 2 });
   // A failover right after the command would not lose the count.
   expect(metadata.read('drops/q')).toContain('"purged":2');
   expect([waitingIn('q'), waitingIn('DLQ.q')]).toEqual([[], ['bad']]);
@@ -242,7 +226,7 @@ test('a purge deletes the messages or the dead letters, counts them without an a
 test.each(['end', 'delete'] as const)(
   '`%s` removes a queue with its dead letters and its counts, and no internal one',
   async (type) => {
-    const { broker, command, send, fail, addForward, drops, formats } = await queueOperator({
+    const { broker, command, send, fail, addForward, drops } = await queueOperator({
       former: { old: TERMS },
     });
     addForward();
@@ -258,7 +242,7 @@ test.each(['end', 'delete'] as const)(
     ] as const)
       expect(await command({ type, name })).toMatchObject({ why: expect.stringContaining(remedy) });
     expect(await command({ type, name: 'old' })).toEqual({ kind: 'done', messages: 2, isFull: false });
-    expect([drops.of('old').full, formats.current]).toEqual([0, formatsOf('declaredQueues')]);
+    expect(drops.of('old').full).toBe(0);
     await command(create('made'));
     expect(await command({ type, name: 'made' })).toMatchObject({ kind: 'done' });
     expect(broker.queues.all().map(({ name }) => name)).toEqual(['forward/cloud']);
@@ -303,7 +287,7 @@ test('a message that is published to the dead letters is counted, shown and retu
 });
 
 test('single dead letters are deleted or returned once, but not returned while a reader holds them', async () => {
-  const { server, command, send, fail, waitingIn, drops, formats } = await queueOperator({
+  const { server, command, send, fail, waitingIn, drops } = await queueOperator({
     queues: { q: TERMS },
   });
   send('q', ['a', 'b', 'c']);
@@ -329,7 +313,6 @@ test('single dead letters are deleted or returned once, but not returned while a
   await nextTurn();
   expect(next.packets().filter((packet) => packet.includes('='))).toEqual([expect.stringContaining('=c ')]);
   expect([waitingIn('q'), waitingIn('DLQ.q'), drops.of('DLQ.q').purged]).toEqual([['b'], ['c'], 1]);
-  expect(formats.current).toEqual(formatsOf('declaredQueues'));
 });
 
 test('single messages that a forward has set aside are queued again or removed', async () => {
@@ -402,7 +385,7 @@ test('queues that clients have created are listed, except temporary ones, and an
     { name: 'q', state: 'ready', origin: 'automatic' },
     { name: 'subscription#shop#news', state: 'ready', origin: 'subscription' },
   ]);
-  await command({ type: 'set', name: 'q', settings: { failuresMax: 1 }, raiseFormat: true });
+  await command({ type: 'set', name: 'q', settings: { failuresMax: 1 } });
   await command({ type: 'delete', name: 'subscription#shop#news' });
   expect((await list()).queues).toMatchObject([{ name: 'q', origin: 'operator', messages: 1 }]);
 });
@@ -419,7 +402,7 @@ test('nobody is told to remove a queue or forward that the other server may have
   };
   const api = new EndpointHarness({
     ...context,
-    replication: { formats: { current: formatsOf('declaredQueues'), has: () => false } },
+    replication: { replica: { store: { uses: { store: 8 } } } },
     settings: { differs: () => true },
   });
   const { queues } = await api.request('GET /declared-queues', {});

@@ -78,10 +78,10 @@ test('health checks of the pair use nothing of the server but the state of the p
 
 test('the list of queues is complete, is made in slices, and omits a queue that is deleted meanwhile', async () => {
   const former = Object.fromEntries(QUEUES.slice(0, 1_000).map(({ name }) => [name, TERMS]));
-  const { broker, profile, formats, commit, resolver } = await queueOperator({ former });
+  const { broker, profile, replication, commit, resolver } = await queueOperator({ former });
   const { clock, work, count } = countedTurns();
   vi.spyOn(broker.queues, 'readersOf').mockImplementation(() => (count(), []));
-  const api = new EndpointHarness({ broker, profile, clock, resolver, replication: { formats } });
+  const api = new EndpointHarness({ broker, profile, clock, resolver, replication });
   const answer = api.request('GET /declared-queues', {});
   commit({ type: 'endQueue', name: '999' });
   await clock.run(1_000);

@@ -10,7 +10,6 @@ const MINUTE_MS = 60_000;
 
 test('a branch is a problem from ten minutes after its prepare until its commit', async () => {
   const pair = await AmqpPair.start();
-  void pair.server.replication.formats.raise('xa');
   await pair.run(1_000);
   const client = await XaClient.simulated(pair, { clientId: 'shop' });
   await client.prepare(xidOf('first'), { sends: [['replies', 'reply']] });

@@ -67,7 +67,6 @@ const TABLE: Row[] = [
   ...types('/declared-queues', 'decide', 'create set pause resume delete end'),
   ...types('/declared-queues', MANAGE, 'purge return'),
   ...types('/declared-queues', `${MANAGE} letters`, 'purge discard', { deadLetters: true }),
-  ...types('/declared-queues', 'decide', 'purge', { raiseFormat: true }),
   ...types('/declared-queues', 'decide', 'purge return', { name: 'C' }),
   ...types('/queue-messages', READ, 'find count export'),
   ...types('/queue-messages', MANAGE, 'delete import'),

@@ -340,7 +340,6 @@ test('dead letters keep their reason only among dead letters', async () => {
 
 test('a queue that keeps its order goes on when the message that waits for redelivery is moved away', async () => {
   const { pair, run, wait } = await operator();
-  await wait(pair.server.replication.formats.raise('inheritedSettings'));
   const redelivery = { immediate: 0, delayMs: 60_000, multiplier: 2, delayMaxMs: 60_000 };
   await pair.commit({ ...queue('a'), terms: { redelivery, keepsOrder: true } });
   await pair.fill('a', 'bad');
@@ -426,7 +425,7 @@ test.each([
   const { pair, step, wait, done } = await commandTask({
     type,
     name: 'a',
-    ...(type === 'purge' && { deadLetters: true, raiseFormat: true }),
+    ...(type === 'purge' && { deadLetters: true }),
   });
   if (part !== 'nothing') void step('continue');
   await pair.until(() => done() >= { nothing: 0, some: 10, all: 200 }[part], 5_000);

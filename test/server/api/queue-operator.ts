@@ -1,7 +1,6 @@
 /** An active server in memory, and an operator who sends it requests about queues. */
-import type { Feature } from '../../../src/base/index.ts';
 import { Broker, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
-import { FORMATS, hasFeature, formatsOf } from '../../../src/core/pair/index.ts';
+import { CURRENT_FORMATS } from '../../../src/core/pair/index.ts';
 import type { BodyOf } from '../../../src/cli/target-options.ts';
 import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
 import {
@@ -52,17 +51,7 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
   commit(...queuesFrom({ ...queues, ...former }).map((queue): Op => ({ type: 'declareQueue', ...queue })));
   proposals.isImmediate = true;
   proposals.later = (commitOnce) => queueMicrotask(() => proposals.ops.length > 0 && commitOnce());
-  const formats = {
-    current: formatsOf('declaredQueues'),
-    whyNot: null as string | null,
-    has: (feature: Feature): boolean => hasFeature(formats.current, feature),
-    whyNotRaise: () => formats.whyNot,
-    mayPropose: (type: string) => (FORMATS.operations[type] ?? 1) <= formats.current.journal,
-    raise: async (to: Feature) => {
-      if (formats.whyNot === null) formats.current = formatsOf(to);
-      return formats.whyNot;
-    },
-  };
+  const replication = { pipeline: proposals, replica: { store: { uses: CURRENT_FORMATS } } };
   const profile = {
     queues: { ...queues },
     forwards: {},
@@ -76,18 +65,15 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
     mqtt: { queueMessagesMax: 9, queueSizeMax: 1e6, queueWhenFull: 'dropOldest' },
     patterns: () => profile.queueSettings,
     isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
-    isFormatInUse: (feature) => formats.has(feature),
   });
-  const declarations = { whyNot: null as string | null };
   const api = new EndpointHarness({
-    ...{ broker, clock, connections, profile, drops, declarations, resolver },
+    ...{ broker, clock, connections, profile, drops, replication, resolver },
     queueMessages: late.queueMessages,
-    replication: { pipeline: proposals, formats },
     changes: new MetadataUpdates(metadata, clock),
     forwards: { list: () => [CONNECTED] },
   });
   return {
-    ...{ server, broker, api, formats, profile, declarations, drops, metadata, commit, resolver },
+    ...{ server, broker, api, replication, profile, drops, metadata, commit, resolver },
     command: (body: BodyOf<'POST /declared-queues'>) => api.request('POST /declared-queues', body),
     list: (name: string | null = null) => api.request('GET /declared-queues', { name }),
     send: (name: string, texts: readonly string[], more: Partial<MessageContent> = {}): void =>

@@ -6,34 +6,24 @@ import { automaticQueue } from '../../../src/runtime/queues/client-queues.ts';
 import { checkQueueChanges } from '../../../src/server/settings/queue-check.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
-const set = (settings: object, more = {}) =>
-  ({ type: 'set', name: 'q', settings, raiseFormat: true, ...more }) as const;
+const set = (settings: object, more = {}) => ({ type: 'set', name: 'q', settings, ...more }) as const;
 
 test('`set` keeps whenExpired of a queue that a client has created, and the profile warns before it loses that', async () => {
-  const { broker, command, commit, list, profile, resolver, formats } = await queueOperator();
+  const { broker, command, commit, list, profile, resolver } = await queueOperator();
   profile.autoQueues.limits = { '*': { whenExpired: 'deadLetter' } };
   commit({ type: 'defineQueue', ...resolver.resolve(automaticQueue('q')) });
   await command(set({ sizeMax: '5GiB' }));
   expect((await list('q')).details).toMatchObject({ sizeMax: 5 * 2 ** 30, whenExpired: 'deadLetter' });
-  expect([formats.current.store, broker.queues.get('q')?.terms?.ownSettings]).toEqual([4, undefined]);
   const next = { ...profile, queues: { q: { from: [], sizeMax: 1e6 } } };
-  expect(
-    checkQueueChanges(
-      { broker, resolver, replication: { formats } } as never,
-      profile as never,
-      next as never,
-    ),
-  ).toEqual([expect.stringContaining('"q", which loses whenExpired: deadLetter.')]);
+  expect(checkQueueChanges({ broker, resolver } as never, next as never)).toEqual([
+    expect.stringContaining('"q", which loses whenExpired: deadLetter.'),
+  ]);
 });
 
-test('backoff asks for format 5, and a value overrides the patterns until it is reset', async () => {
+test('a value overrides the patterns until it is reset', async () => {
   const { command, list, profile } = await queueOperator();
-  await command({ type: 'create', name: 'q', raiseFormat: true });
-  expect(await command(set({ redeliveryDelay: '2 s' }, { raiseFormat: false }))).toMatchObject({
-    code: 'LS_QUEUE_FORMAT',
-    why: expect.stringContaining('release 0.4.0'),
-  });
-  profile.queueSettings = { '*': { failuresMax: 5 } };
+  await command({ type: 'create', name: 'q' });
+  profile.queueSettings = { '*': { failuresMax: 5, redeliveryDelay: 0 } };
   expect(await command(set({ failuresMax: 20, keepOrder: 'yes' }))).toMatchObject({
     warnings: [expect.stringContaining('no effect')],
   });
@@ -48,16 +38,14 @@ test('backoff asks for format 5, and a value overrides the patterns until it is 
   });
 });
 
-test('a pause asks for format 5, outlasts `set`, and is audited', async () => {
-  const { api, broker, command, formats } = await queueOperator({ former: { q: TERMS } });
+test('a pause outlasts `set`, and is audited', async () => {
+  const { api, broker, command } = await queueOperator({ former: { q: TERMS } });
   const isPaused = () => broker.queues.get('q')?.terms?.isPaused === true;
   expect(await command({ type: 'resume', name: 'q' })).toMatchObject({ kind: 'done' });
-  expect(await command({ type: 'pause', name: 'typo', raiseFormat: true })).toMatchObject({
+  expect(await command({ type: 'pause', name: 'typo' })).toMatchObject({
     code: 'LS_QUEUE_UNKNOWN',
   });
-  expect(await command({ type: 'pause', name: 'q' })).toMatchObject({ code: 'LS_QUEUE_FORMAT' });
-  expect([formats.current.store, isPaused()]).toEqual([3, false]);
-  await command({ type: 'pause', name: 'q', raiseFormat: true });
+  await command({ type: 'pause', name: 'q' });
   expect(api.events.at(-1)?.fields).toMatchObject({ why: 'pause q', by: 'ann', outcome: 'done' });
   await command(set({ messagesMax: 9 }));
   expect(isPaused()).toBe(true);
@@ -95,13 +83,13 @@ test.each([1.5, '1,1', '1.005'])('the multiplier can be %s', async (redeliveryMu
 });
 
 test('`set`, `pause` and an apply say how many messages would be dropped, and a dry run changes nothing', async () => {
-  const { broker, command, send, waitingIn, profile, resolver, formats } = await queueOperator();
-  await command({ type: 'create', name: 'q', settings: { whenFull: 'dropOldest' }, raiseFormat: true });
+  const { broker, command, send, waitingIn, profile, resolver } = await queueOperator();
+  await command({ type: 'create', name: 'q', settings: { whenFull: 'dropOldest' } });
   send('q', [...'abcde']);
   const warnings = [expect.stringMatching(/"q".* will drop 3 of its 5 messages/)];
   const next = { ...profile, queueSettings: { '*': { messagesMax: 3 } } };
-  const server = { broker, resolver, replication: { formats } };
-  expect(checkQueueChanges(server as never, next as never, next as never)).toEqual(warnings);
+  const server = { broker, resolver };
+  expect(checkQueueChanges(server as never, next as never)).toEqual(warnings);
   expect(await command(set({ messagesMax: 3 }, { dryRun: true }))).toMatchObject({ warnings });
   expect(await command({ type: 'pause', name: 'q', dryRun: true })).toMatchObject({
     warnings: [expect.stringContaining('space for 999,995 more messages')],

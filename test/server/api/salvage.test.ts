@@ -66,14 +66,6 @@ test('a message for a queue returns to the queue, and one below $SYS is refused'
   expect(firstIn('orders')).toMatchObject({ payload: Buffer.from('m') });
 });
 
-test('an AMQP message is translated if the pair does not use its format, and needs its queue there', async () => {
-  const { send, firstIn } = salvager(await withOrders());
-  expect(await send(1, '$queue/other', AMQP)).toMatchObject({ kind: 'refused', code: 'LS_SALVAGE_QUEUE' });
-  expect(await send(1, '$queue/orders', AMQP)).toEqual(PUBLISHED);
-  expect(firstIn('orders')).toMatchObject({ payload: Buffer.from('text'), header: undefined });
-  expect(await send(2, '$queue/other')).toEqual(PUBLISHED);
-});
-
 test('a queue whose creation was set aside too is created again, and an AMQP message keeps its format', async () => {
   const pair = await AmqpPair.start();
   const { send, firstIn } = salvager(pair);

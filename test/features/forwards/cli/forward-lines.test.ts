@@ -33,7 +33,6 @@ test('each forward has one line, with what is wrong and what to do', () => {
         state: 'paused',
         since: at(-24, 5),
         why: 'paused by ann: new disk',
-        dropped: 1_200,
       }),
     ),
   ).toEqual([
@@ -41,21 +40,18 @@ test('each forward has one line, with what is wrong and what to do', () => {
     'historian  running, 120/s; nothing queued; 3 set aside (lockstep forward aside historian)',
     'office     stopped since 02:10: b refuses the password; nothing queued; do now: Check user',
     'old        it is in no profile any more; 7 queued',
-    'rest       paused by ann: new disk (since 2026-12-17 00:05); nothing queued; 1,200 dropped, because the queue had reached a limit',
+    'rest       paused by ann: new disk (since 2026-12-17 00:05); nothing queued',
   ]);
 });
 
-test('a line says whether there is a connection, whether messages are collected, and why some were dropped', () => {
-  const undeclared = { state: 'waits', since: 0, why: 'the other server is not connected' } as const;
+test('a line says whether there is a connection, and why some were dropped', () => {
   expect(
     lines(
       row({ name: 'a', state: 'waits', why: 'b answers 503' }),
-      row({ name: 'b', ...undeclared, isCollecting: false }),
       row({ name: 'd', dropped: 2, drops: dropped({ expired: 5 }, at(8, 0)) }),
     ),
   ).toEqual([
     'a  connected, but stuck since 02:10: b answers 503; nothing queued',
-    'b  not declared yet, so no messages are collected: the other server is not connected; nothing queued',
     'd  running; nothing queued; 5 messages dropped (expired), the last at 2026-12-18 08:00',
   ]);
 });
