@@ -2,18 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
-import {
-  bytesText,
-  otherServer,
-  SERVERS,
-  LATEST_FEATURE,
-  releasesOf,
-  type ServerName,
-} from '../../base/index.ts';
+import { bytesText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { lossesText, lostMessages } from '../../core/verdict/index.ts';
 import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
-import { confirmFormat } from '../confirm-format.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
   eitherServerCommand,
@@ -138,12 +130,13 @@ async function giveUp(flags: Flags): Promise<void> {
 
 async function upgrade(flags: Flags): Promise<void> {
   const servers = await namedServersOf(flags);
-  const raiseFormat = await confirmFormat(servers, LATEST_FEATURE, flags);
-  const result = await sendToActive(servers, (client) => client.post('/store-upgrade', { raiseFormat }));
+  await requireConfirmation('This ends the way back to the last release.', 'the new format', {
+    flag: '--yes',
+    isConfirmed: flags.yes,
+  });
+  const result = await sendToActive(servers, (client) => client.post('/store-upgrade', {}));
   if (result.kind !== 'done') return printRefusal(result);
-  console.log(
-    `The stores ${raiseFormat ? 'now' : 'already'} have the format of release ${releasesOf(LATEST_FEATURE).first}.`,
-  );
+  console.log('The stores have the current format.');
 }
 
 async function confirmLoss(flags: Flags): Promise<void> {

@@ -95,11 +95,9 @@ const TRANSPORTS = {
 /** The listeners of all other protocols have the same keys. */
 const jmsListenerOptions = ({ protocol, transport, port }: (typeof LISTENER_KINDS)[ListenerKind]) =>
   ({
-    enabled: flag(
-      false,
-      `Listener for ${PROTOCOLS[protocol].clients}, over ${TRANSPORTS[transport]}. Its first use changes the format of the stores (docs/operate/upgrade.md).`,
-      { relation: 'same' },
-    ),
+    enabled: flag(false, `Listener for ${PROTOCOLS[protocol].clients}, over ${TRANSPORTS[transport]}.`, {
+      relation: 'same',
+    }),
     host: text('127.0.0.1', `Address on which this server listens for these clients. ${EVERYWHERE}`),
     port: networkPort(port, `Port on which this server listens for these clients. ${OPEN_ONLY}`),
     proxyProtocol,

@@ -3,7 +3,6 @@ import * as z from 'zod';
 import { listOf } from '../../admin/index.ts';
 import { mapQueueSettings, QUEUE_SETTINGS } from '../../base/index.ts';
 import type { DeclaredQueueView } from '../../core/broker/index.ts';
-import { queuesFrom } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
 const VALUES = { number: z.number(), choice: z.string(), text: z.string(), flag: z.boolean() };
@@ -18,16 +17,9 @@ export const queueSettingsShape = {
     ),
 };
 
-export function queueSettingsOf(
-  { resolver, profile }: Pick<ServerContext, 'resolver' | 'profile'>,
-  queue: DeclaredQueueView,
-) {
-  const { name, origin, settings, terms } = queue;
-  // Before format 5, only the profile knows which defaults it has written out.
-  const given =
-    origin === 'profile' && Object.hasOwn(profile.queues, name) ? profile.queues[name] : undefined;
-  const ownSettings = (given && queuesFrom({ [name]: given })[0]?.terms?.ownSettings) ?? terms?.ownSettings;
-  const { values, sources } = resolver.explain({ ...queue, terms: { ...terms, ownSettings } });
+export function queueSettingsOf({ resolver }: Pick<ServerContext, 'resolver'>, queue: DeclaredQueueView) {
+  const { settings } = queue;
+  const { values, sources } = resolver.explain(queue);
   // The queue of a forward has a third value for `whenFull`.
   return { from: settings.filters, ...values, whenFull: settings.bounds.whenFull, sources };
 }

@@ -1,13 +1,11 @@
 /** Checks this server's store, and takes an operator's decisions about damage. Source: PROTOCOL.md §2 Repair. */
 import * as z from 'zod';
-import { listOf, resultSchema } from '../../admin/index.ts';
-import { LATEST_FEATURE } from '../../base/index.ts';
+import { listOf, raiseFormatSchema, resultSchema } from '../../admin/index.ts';
 import { lossesText, lostMessages, type IntegrityReport } from '../../core/verdict/index.ts';
 import { CHECK_RESULTS } from '../../runtime/replication/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
-import { raiseFormatSchema, requireFormat } from './require-format.ts';
 
 const lossesSchema = listOf(
   z.object({ name: z.string().describe('A queue or session, with its kind.'), messages: z.number() }),
@@ -109,7 +107,13 @@ export const storeUpgradeEndpoint = endpoint({
   responseSchema: resultSchema({}),
   needsActive: () => true,
   event: () => ({ order: 'store', why: 'upgrade the format' }),
-  handle: async (server, body) => (await requireFormat(server, LATEST_FEATURE, body)) ?? doneResult({}),
+  handle: async ({ replication }) =>
+    (await replication.formats.takeStep()) === null
+      ? doneResult({})
+      : refusedResult(
+          'LS_ADMIN_OLD',
+          'both servers must run this release and be in sync. Finish the upgrade first',
+        ),
 });
 
 export const storeRemoveOutdatedEndpoint = endpoint({
