@@ -42,8 +42,15 @@ async function mixedPair(main: string, old: ServerName, lines: string) {
     expect(output).toContain('Applied');
     return output;
   };
+  /** The request of the web console and of `lockstep profiles set`. */
+  const set = async (on: ServerName, key: string, value: string): Promise<void> => {
+    const hashOf = async (name: ServerName) => (await pair.client(name).get('/profile')).hash;
+    const hashes = { primary: await hashOf('primary'), secondary: await hashOf('secondary') };
+    const saved = await pair.client(on).post('/profile', { changes: [{ on, key, value }], hashes });
+    expect(saved).toMatchObject({ kind: 'done', faults: [], notes: [] });
+  };
   await pair.startBoth();
-  return { pair, text, run, apply, differences };
+  return { pair, text, run, apply, set, differences };
 }
 
 const CASES = [
@@ -64,14 +71,14 @@ for (const { old, level, patterns, tags } of CASES)
       const receiver = await HttpReceiver.start();
       const forwards = `forwards: { site: { from: plant/#, to: "${receiver.address}" } }\n`;
       const lines = `${level}${patterns}${forwards}queues: { orders: { messagesMax: 500 } }\n`;
-      const { pair, text, run, apply, differences } = await mixedPair(main, old, lines);
+      const { pair, text, run, apply, set, differences } = await mixedPair(main, old, lines);
       const now = otherServer(old);
 
       await apply(old, 'messagesMax: 500', 'messagesMax: 600');
       await apply(now, 'messagesMax: 600', 'messagesMax: 700');
       expect(await text(old)).toContain('messagesMax: 700');
       for (const [n, name] of SERVERS.entries()) {
-        await run(`profiles set mqtt.topicLevelsMax=${70 + n} --on`, name);
+        await set(name, 'mqtt.topicLevelsMax', String(70 + n));
         expect(await text(otherServer(name))).toContain(`topicLevelsMax: ${70 + n}`);
         expect(await run('apply', name, '--yes', '--overwrite')).not.toMatch(CHANGED_KEYS);
         expect(await run('doctor --all --on', name)).toContain('The profiles of the two servers match.');
