@@ -6,4 +6,5 @@ export { ProfileThread } from './settings/profile-thread.ts';
 export { savePair } from './settings/save-pair.ts';
 export type { InitialPageRenderer } from './web/static-files.ts';
 export { runServer, type RunningServer } from './server.ts';
+export { upgradeStageOf } from '../io/store/index.ts';
 export { clearServer } from './clear-server.ts';

@@ -66,6 +66,8 @@ export type ServerRequest = Readonly<{
   onChange?: (next: Profile) => void;
   /** Called when settings were applied that wait for the next start. */
   onPending?: () => void;
+  /** Called once, when the pair has the current format. */
+  onCurrent?: () => void;
   /** Called when the server has to stop to protect the messages, even if it is stopping already. */
   onFatalError?: () => void;
 }>;
@@ -197,6 +199,7 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
+    opened.replication.formats.whenCurrent(() => this.#request.onCurrent?.());
     this.#running.onChange((next, previous) => {
       if (isDeepStrictEqual(next.mqtt, previous.mqtt)) return;
       setListenerLimits(clients, next);

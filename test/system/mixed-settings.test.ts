@@ -20,16 +20,16 @@ const CHANGED_KEYS =
 async function mixedPair(main: string, old: ServerName, lines: string) {
   const pair = await freshPair();
   const directory = (name: ServerName): string => join(pair.home, `machine-${name}`);
-  const file = (name: ServerName): string => join(directory(name), name, 'peer.yaml');
+  const file = (name: ServerName, machine = name): string => join(directory(machine), name, 'peer.yaml');
   for (const name of SERVERS) {
     for (const server of SERVERS) {
       await mkdir(join(directory(name), server), { recursive: true });
-      await writeFile(join(directory(name), server, 'peer.yaml'), (await shippedProfile(server)) + lines);
+      await writeFile(file(server, name), (await shippedProfile(server)) + lines);
     }
     const environment = { LOCKSTEP_PROFILE: directory(name) };
     pair.hosts[name] = { ...pair.hosts[name], environment, ...(name === old && { main }) };
   }
-  const text = (name: ServerName): Promise<string> => readFile(file(name), 'utf8');
+  const text = (name: ServerName, machine = name): Promise<string> => readFile(file(name, machine), 'utf8');
   const run = async (command: string, name: ServerName, ...flags: string[]): Promise<string> =>
     (await pair.run(command, name, ['--profile', directory(name), ...flags])).output;
   const differences = (): Promise<unknown[]> =>
@@ -109,3 +109,31 @@ for (const { old, level, patterns, tags } of CASES)
       expect((await text(old)).includes('previews: show')).toBe(level.includes('1'));
     },
   );
+
+test('the key that holds the upgrade stays on its server, and retired names get their warning after the step', async ({
+  skip,
+}) => {
+  const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+  const { pair, text, run, apply, differences } = await mixedPair(main, 'primary', 'compatibilityLevel: 0\n');
+  const restart = async (name: ServerName): Promise<void> => {
+    pair.server(name).kill('SIGTERM');
+    await pair.server(name).ended;
+    pair.hosts[name] = { ...pair.hosts[name], main: pair.hosts.secondary.main };
+    pair.start(name);
+    await pair.waitUntilProtected();
+  };
+  const hold = '  keepCompatibleWith: 0.8.0\n';
+  expect(await apply('secondary', 'store:\n', `store:\n${hold}`)).not.toContain('copy');
+  await run('apply', 'primary', '--yes', '--overwrite');
+  for (const server of SERVERS) expect(await text(server, 'primary')).not.toContain(hold);
+
+  await apply('secondary', 'admin: #', 'admin:\n  previews: show\n  #');
+  await restart('primary');
+  await expect.poll(differences).toEqual([['admin.previews'], ['admin.previews']]);
+  expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*obsolete)[^]*affects you/);
+  expect(pair.transcript()).not.toContain('LS_PROFILE_RETIRED');
+
+  await apply('secondary', hold, '');
+  for (const name of SERVERS) await pair.server(name).line(/compatibilityLevel is obsolete/);
+  expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*affects you)[^]*obsolete/);
+});

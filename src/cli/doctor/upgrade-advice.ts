@@ -1,15 +1,16 @@
 /** Finds what an upgrade leaves to the operator: its tasks while the pair is upgrading, and the retired names afterwards. */
-import { LAST_RELEASE, protocolsOf, topicStyleIn } from '../../base/index.ts';
+import { protocolsOf, topicStyleIn } from '../../base/index.ts';
 import { warningFinding, type Finding } from '../../core/doctor/index.ts';
 import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
-import { clientsOf, requestFor, type TargetOptions } from '../target-options.ts';
+import { requestFor, type TargetOptions } from '../target-options.ts';
 import { UPGRADE_TASKS, type PairFacts } from './upgrade-tasks.ts';
 
 const advice = (text: string, remedy: string): Finding => warningFinding('profiles', text, remedy);
 
 export async function upgradeAdvice(profile: Profile, options: TargetOptions): Promise<Finding[]> {
+  const { upgradeStageOf } = await import('../../server/index.ts');
   const [stage, { source }] = await Promise.all([
-    stageOf(profile),
+    upgradeStageOf(profile.store.path),
     validateProfile(requestFor(profile.server, options, 'look')),
   ]);
   const { retired = [] } = source;
@@ -18,14 +19,6 @@ export async function upgradeAdvice(profile: Profile, options: TargetOptions): P
     ...(stage === 'current' ? retired.map(({ text }) => advice(`${text}.`, '')) : []),
     ...topicNameAdvice(profile),
   ];
-}
-
-/** Null for a server that has no pair yet. */
-async function stageOf(profile: Profile): Promise<'upgrading' | 'current' | null> {
-  const status = await clientsOf(profile)
-    .own.status()
-    .catch(() => null);
-  return status?.version === LAST_RELEASE ? 'upgrading' : null;
 }
 
 const plainText = (markdown: string): string =>

@@ -6,7 +6,7 @@ import { errorText, DamageError, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
 import { stackOf } from '../../io/system/index.ts';
-import { version, type Profile, type ProfileRequest } from '../../profile/index.ts';
+import { version, type Profile, type ProfileRequest, type RetiredUse } from '../../profile/index.ts';
 import { runMember } from '../../features/services/server/member/index.ts';
 import { runServer, type RunningServer } from '../../server/index.ts';
 import { cliErrors, lockstepCodeOf, exitCodeOf } from '../errors.ts';
@@ -19,6 +19,7 @@ type ServeRequest = Readonly<{
   /** How the profile was loaded. */
   source: ProfileRequest;
   newPair: boolean;
+  retired?: readonly RetiredUse[] | undefined;
   /** For a shipped profile, the one with other ports. */
   otherProfile?: string | null;
   /** Called when the server has its store and accepts commands. */
@@ -126,9 +127,13 @@ async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<n
   process.stderr.on('error', () => undefined);
   const { profile } = request;
   const onChange = (next: Profile): void => log.change({ level: next.log.level, secrets: secretsOf(next) });
+  const onCurrent = (): void => {
+    for (const { text } of request.retired ?? [])
+      log.write({ level: 'warn', code: 'LS_PROFILE_RETIRED', text });
+  };
   const server = await (profile.kind === 'member'
     ? runMember({ profile, log })
-    : runServer({ ...request, log, onChange, onFatalError: fixExitCode }));
+    : runServer({ ...request, log, onChange, onCurrent, onFatalError: fixExitCode }));
   state.server = server;
   request.onStarted?.();
   if (state.why !== null) void stopServer(server, state.why, log);

@@ -65,7 +65,15 @@ export function addServeCommand(program: Command): void {
       const onPending = (): void => void rememberResources(start);
       const otherProfile = otherShippedProfile(options.profile);
       const code = await serve(
-        { profile, source: request, newPair: options.newPair, otherProfile, onStarted, onPending },
+        {
+          profile,
+          source: request,
+          newPair: options.newPair,
+          otherProfile,
+          retired: checked.source.retired,
+          onStarted,
+          onPending,
+        },
         [...startupLines, ...securityLines],
       );
       // A call that hangs on the share must not keep the process running.

@@ -2,9 +2,11 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../base/index.ts';
+import { covers, CURRENT_FORMATS } from '../../core/pair/index.ts';
 import { isUnreadable, storageErrorReason } from '../journal/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
 import { tryIdentity } from './identity-file.ts';
+import { readVersion } from './version-file.ts';
 
 /** The name of a store's directory. */
 export const STORE = /^[0-9a-f]{32}$/;
@@ -35,6 +37,18 @@ export async function readCurrent(root: string): Promise<CurrentStore | null> {
   throw text === null
     ? new StoreError('LS_STORE_NO_CURRENT', storeErrors.LS_STORE_NO_CURRENT(root, names))
     : new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(file, 'it does not name a store'));
+}
+
+/** Returns the stage of the pair to which the root's store belongs. Null if it has no pair yet, or can't be read. */
+export async function upgradeStageOf(root: string): Promise<'upgrading' | 'current' | null> {
+  try {
+    const current = await readCurrent(root);
+    if (current === null || (await kindOf(join(root, current.id))) === 'unused') return null;
+    const { uses } = await readVersion(join(root, current.id), CURRENT_FORMATS);
+    return covers(uses, CURRENT_FORMATS) ? 'current' : 'upgrading';
+  } catch {
+    return null;
+  }
 }
 
 /** An `unused` store has no identity yet, or is virgin. The identity of an `unknown` one can't be read. */

@@ -3,6 +3,7 @@
  * ports `StoreRoot` and `StateStore`.
  */
 export { restrictStorePermissions } from './restrict-permissions.ts';
+export { upgradeStageOf } from './current-file.ts';
 export { StoreError } from './errors.ts';
 export { clearStoreRoot, openStoreRoot } from './file-store-root.ts';
 export { openArchivedState, openLmdbState } from './lmdb-state.ts';

@@ -24,7 +24,3 @@ test('the other server gets the files of the directory, unless it has its own', 
   expect(other?.keys).toEqual(['ldap.servers', 'ldap.caFile', 'ldap.passwordFile']);
   expect(Object.keys(other?.values ?? {})).toEqual(['ldap.servers', 'ldap.passwordFile']);
 });
-
-test('a directory is refused beside a release without one', () => {
-  expect(() => planApply('primary', mine, edited({}), false)).toThrow('has no directory logins');
-});
