@@ -69,6 +69,16 @@ test('prefetchMax stops no consumer, however it acknowledges, although prefetche
   expect([await program.ended, program.lines], program.stderr).toEqual([0, ['unfinished []']]);
 });
 
+test('with trackMessages, direct messages arrive once through a reconnection, a switchover and kill -9', async () => {
+  const { pair, active, passive, url } = await start(['queueSettings={"*": {directDelivery: true}}']);
+  const program = java(PROGRAMS, 'tracked', url, '3');
+  await program.waitForLine('ready 1');
+  expect((await pair.run('switchover', active)).code).toBe(0);
+  await Promise.all([program.waitForLine('ready 2'), pair.waitUntilProtected()]);
+  await kill(pair, passive);
+  expect([await program.ended, program.lines.at(-1)], program.stderr).toEqual([0, 'unexpected []']);
+});
+
 for (const { count, tags } of forms(9_000, 100_000))
   test(
     `ActiveMQ's bridge hands over ${count} messages through two kills, each once and in order`,

@@ -23,6 +23,7 @@ import { decodeOps } from './operations/op-codec.ts';
 import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operations/op.ts';
 import { OperationError } from './operations/operation-error.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
+import type { DirectSend } from './operations/submission.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
 import type { ClientDrops } from './queues/client-drops.ts';
 import type { DropCounter } from './queues/drops.ts';
@@ -565,8 +566,8 @@ export class Broker {
   }
 
   /** See `Router.deliverDirect`. `now`: pair time. */
-  deliverDirect(content: MessageContent, now: number): boolean {
-    return this.#state.router.deliverDirect(new Message(NO_OP_ID, content), now);
+  deliverDirect(content: MessageContent, now: number, send: DirectSend | null = null): boolean {
+    return this.#state.router.deliverDirect(new Message(NO_OP_ID, content), now, send);
   }
 
   /**

@@ -7,7 +7,7 @@ import { ByteReader, ByteWriter, LIMITS, required } from '../../base/index.ts';
 import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import { stateKey } from './checkpoint/keys.ts';
 import type { OpId } from './operations/message.ts';
-import type { DuplicateId, Sender, Submission } from './operations/submission.ts';
+import type { DirectSend, DuplicateId, Sender, Submission } from './operations/submission.ts';
 
 type Kind = DuplicateId['kind'];
 type Checkpoints = Pick<CheckpointTracker, 'push' | 'drop'>;
@@ -92,11 +92,20 @@ export class DuplicateIds {
   add(sender: Sender, { content: { address }, duplicateId }: Submission, opId: OpId, at: number): void {
     if (duplicateId === null) return;
     const { kind, text } = duplicateId;
-    const list = this.#lists[kind];
-    if (kind === 'explicit')
-      list.add(address, { opId, text, address: '', connection: 0, at }, LIMITS.explicitIdsPerAddress);
-    else
-      list.add(sender.container, { opId, text, address, connection: sender.connection, at }, sender.window);
+    if (kind === 'resend') return this.addResend({ sender, address, text }, opId, at);
+    this.#lists.explicit.add(
+      address,
+      { opId, text, address: '', connection: 0, at },
+      LIMITS.explicitIdsPerAddress,
+    );
+  }
+
+  addResend(
+    { sender: { container, connection, window }, address, text }: DirectSend,
+    opId: OpId,
+    at: number,
+  ): void {
+    this.#lists.resend.add(container, { opId, text, address, connection, at }, window);
   }
 
   /** Call this in the order of the keys. */

@@ -3,7 +3,7 @@
  * operations on the same state give the same state on both servers. The outcomes are the same too, except for
  * what only the active server knows. Source: PROTOCOL.md §1 (state).
  */
-import { unreachable } from '../../base/index.ts';
+import { QUEUES, unreachable } from '../../base/index.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 import type { Group } from './groups/group.ts';
 import { type MessageContent, Message, type OpId } from './operations/message.ts';
@@ -69,6 +69,10 @@ export class OpApplier {
         return this.submissions.submit(op, opId);
       case 'transact':
         return this.submissions.transact(op, opId);
+      case 'rememberSend':
+        this.#state.duplicateIds.addResend(op, opId, op.at);
+        this.#state.groups.queue(op.address.slice(QUEUES.length))?.dispatcher.onRemembered(op.text);
+        return APPLIED;
       case 'xaJoin':
       case 'xaPrepare':
       case 'xaResolve':

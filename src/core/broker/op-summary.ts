@@ -88,6 +88,7 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'markUnused':
     case 'recall':
     case 'release':
+    case 'rememberSend':
     case 'reserve':
     case 'xaForget':
     case 'xaJoin':

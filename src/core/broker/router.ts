@@ -24,6 +24,7 @@ import {
   type OpId,
   type Qos,
 } from './operations/message.ts';
+import type { DirectSend } from './operations/submission.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { ClientDrops } from './queues/client-drops.ts';
@@ -242,12 +243,12 @@ export class Router {
   }
 
   /** Gives a message to a consumer of its queue without storing it. Returns false if it must be stored instead. */
-  deliverDirect(message: Message, now: number): boolean {
+  deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
     const { sessions, groups } = this.#recipientsOf(message.address, null);
     const [group] = groups;
     // Others get copies only of stored messages.
     if (group?.names.filter !== message.address || sessions.length + groups.length > 1) return false;
-    if (!group.deliverDirect(message, now)) return false;
+    if (!group.deliverDirect(message, now, send)) return false;
     this.observer?.(message, [group.declared?.name ?? '']);
     this.#steps += 1;
     return true;

@@ -93,7 +93,9 @@ export class DeliveryLoop {
       flushPending,
     } = this.#deps;
     for (const op of groupDispatch.takeOps(now))
-      (op.type === 'settleShared' || op.type === 'boundDeliveries' ? proposeLater : propose)(op, null);
+      (op.type === 'settleShared' || op.type === 'boundDeliveries' || op.type === 'rememberSend'
+        ? proposeLater
+        : propose)(op, null);
     if (groupDispatch.isCommitAwaited) flushPending();
     groupDispatch.isCommitAwaited = false;
   }

@@ -80,6 +80,8 @@ export type DestinationManagerDeps = Readonly<{
   mqtt: MqttOptions;
   resolver: SettingsResolver;
   virtualTopicOf?: VirtualTopics | undefined;
+  /** See `FormatsInUse.isCurrent`. */
+  isCurrent: () => boolean;
   drops: Pick<DropTotals, 'ended'>;
   metadata: Parameters<typeof subscriberNameOf>[0];
 }>;
@@ -439,13 +441,16 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   deliverDirect(sender: Sender, submission: Submission): boolean {
     const { broker, pairClock } = this.#context;
-    const { content } = submission;
+    const { content, duplicateId } = submission;
     const name = content.address.slice(QUEUES.length);
+    const send = duplicateId && { sender, address: content.address, text: duplicateId.text };
     return (
       this.#phase === 'serving' &&
+      // The last release remembers an ID only with its message.
+      (send === null || this.#deps.isCurrent()) &&
       !this.#changes.isPending(name) &&
       !broker.duplicateIds.has(sender, submission) &&
-      broker.deliverDirect(content, pairClock.now())
+      broker.deliverDirect(content, pairClock.now(), send)
     );
   }
 

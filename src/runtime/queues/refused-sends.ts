@@ -38,7 +38,7 @@ export function proposeSends(
   propose(op, committed, op.sender.session);
 }
 
-/** Messages that were delivered directly must not end up behind these, in case they return to their queue. */
+/** Messages that were delivered directly must not end up behind these, in case they return to their queue or these repeat them. */
 export function storeDirectBefore(
   { broker: { groupDispatch }, pairClock, propose }: ConnectionContext,
   sends: readonly Submission[],

@@ -368,6 +368,7 @@ export class ServerCore {
               autoQueues,
               mqtt: settings.mqtt,
               resolver,
+              isCurrent: () => this.replication.formats.isCurrent,
               drops,
               metadata: this.metadata,
               virtualTopicOf: settings.virtualTopicOf,

@@ -209,6 +209,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
   send: [3, { name, ...content, hasTrustedOrigin: optional(fc.constant(true as const)) }],
   fail: [3, { name, numbers, why, isFinal: fc.boolean(), at }],
   submit: [4, { sender, at, ...submission }],
+  rememberSend: [1, { sender, at, address, text: fc.constantFrom('1', '2') }],
   transact: [
     3,
     {

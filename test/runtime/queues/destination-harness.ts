@@ -300,7 +300,14 @@ export class DestinationServer {
           for (let n = 0; n < this.#journal.length; n += 1) context.random.id();
           this.context = context;
           return (this.destinations = new DestinationManager(
-            { autoQueues, mqtt, resolver, drops: this.drops, metadata: metadataOf(context) },
+            {
+              autoQueues,
+              mqtt,
+              resolver,
+              isCurrent: () => true,
+              drops: this.drops,
+              metadata: metadataOf(context),
+            },
             context,
           ));
         },

@@ -1,4 +1,6 @@
+import java.io.IOException;
 import java.util.*;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.jms.*;
 import javax.jms.Message;
@@ -8,6 +10,7 @@ import org.apache.activemq.broker.BrokerService;
 import org.apache.activemq.command.ActiveMQQueue;
 import org.apache.activemq.network.NetworkConnector;
 import org.apache.activemq.transport.DefaultTransportListener;
+import org.apache.activemq.transport.failover.FailoverTransport;
 import org.springframework.jms.connection.CachingConnectionFactory;
 import org.springframework.jms.core.JmsTemplate;
 import org.springframework.jms.listener.*;
@@ -23,6 +26,7 @@ public class ActiveMqPrograms {
     });
     factory = new ActiveMQConnectionFactory(args[1]);
     if (args[0].equals("spring")) spring(Integer.parseInt(args[2]));
+    else if (args[0].equals("tracked")) tracked(args[1], Integer.parseInt(args[2]));
     else bridge(args[1], Integer.parseInt(args[2]));
     System.exit(0);
   }
@@ -82,6 +86,46 @@ public class ActiveMqPrograms {
     System.out.println("redelivered " + strict.createConsumer(strict.createQueue("prefetched")).receive().getJMSRedelivered());
     strict.commit();
     connection.close();
+  }
+
+  /** Non-persistent messages go one at a time to a consumer that shows repeats. The producer causes its first reconnection itself. */
+  static void tracked(String url, int reconnections) throws Exception {
+    factory.setCheckForDuplicates(false);
+    var receiving = factory.createConnection();
+    receiving.start();
+    Session session = receiving.createSession(false, Session.CLIENT_ACKNOWLEDGE);
+    Queue queue = session.createQueue("tracked");
+    MessageConsumer consumer = session.createConsumer(queue);
+    var sending = (ActiveMQConnection) new ActiveMQConnectionFactory(url + "?trackMessages=true").createConnection();
+    Session own = sessionOf(sending);
+    MessageProducer producer = own.createProducer(queue);
+    producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+    var resumed = new Semaphore(0);
+    sending.addTransportListener(new DefaultTransportListener() {
+      public void transportResumed() { resumed.release(); }
+    });
+    var unexpected = new ArrayList<String>();
+    for (int done = 0; ; done += 1) {
+      for (int n = 0; n < 20; n += 1) {
+        String text = done + "." + n;
+        producer.send(own.createTextMessage(text));
+        for (boolean isLast = false; !isLast;) {
+          var next = (TextMessage) consumer.receive();
+          next.acknowledge();
+          isLast = next.getText().equals(text);
+          if (!isLast) unexpected.add(next.getText());
+        }
+      }
+      if (done == reconnections) break;
+      // Its answer comes when the acknowledgements before it are committed.
+      session.createTemporaryQueue().delete();
+      System.out.println("ready " + done);
+      if (done == 0) sending.getTransport().narrow(FailoverTransport.class).handleTransportFailure(new IOException());
+      resumed.acquire();
+      // This waits until the consumer is back too.
+      session.createProducer(null).close();
+    }
+    System.out.println("unexpected " + unexpected);
   }
 
   /** A broker with a backlog hands it over. Each line of input lets the next third go. */

@@ -215,8 +215,8 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'silent',
-    what: 'With `trackMessages=true`, a repeat is stored again if the first send is more than ten minutes or 2,048 sends ago, or was non-persistent and for a topic or delivered directly',
-    why: 'The servers remember IDs only for that long, and only of messages that they store. Set `directDelivery: false` for the queue, or give each message an `_AMQ_DUPL_ID`',
+    what: 'With `trackMessages=true`, a repeat is stored again if the first send is more than ten minutes or 2,048 sends ago, or was non-persistent and for a topic',
+    why: 'The servers remember IDs only for that long, and only of messages that they store or that are for a queue. Give each message an `_AMQ_DUPL_ID`',
   },
   {
     kind: 'silent',

@@ -23,6 +23,7 @@ import type { FailedMessage } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf } from '../operations/delivery.ts';
 import { Message, NO_OP_ID, type OpId } from '../operations/message.ts';
+import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
@@ -286,7 +287,7 @@ export class Group implements DispatchableGroup {
   }
 
   /** See `Dispatcher.deliverDirect`. */
-  deliverDirect(message: Message, now: number): boolean {
+  deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
     const { declared } = this;
     return (
       declared !== null &&
@@ -297,7 +298,7 @@ export class Group implements DispatchableGroup {
       !message.hasExpired(now) &&
       this.#durable?.source.hasDeadLetters === false &&
       !isFullFor(this.#durable.queue, declared.settings.bounds, message) &&
-      this.dispatcher.deliverDirect(message, now)
+      this.dispatcher.deliverDirect(message, now, send)
     );
   }
 

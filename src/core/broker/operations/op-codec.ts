@@ -48,6 +48,7 @@
  *    52 xaPrepare    see xa-op.ts
  *    53 xaResolve    see xa-op.ts
  *    54 xaForget     xid
+ *    55 rememberSend sender, u64 at, address, text; since journal format 8
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -124,6 +125,7 @@ const KINDS = {
   xaPrepare: 52,
   xaResolve: 53,
   xaForget: 54,
+  rememberSend: 55,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -222,6 +224,10 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
     case 'submit':
       encodeSender(writer, op.sender);
       encodeSubmission(writer.u64(op.at), op);
+      return;
+    case 'rememberSend':
+      encodeSender(writer, op.sender);
+      writer.u64(op.at).text(op.address).text(op.text);
       return;
     case 'transact':
       encodeSender(writer, op.sender);
@@ -399,6 +405,10 @@ function decodeOp(reader: ByteReader): Op {
       const at = reader.u64();
       const { content, duplicateId } = decodeSubmission(reader);
       return { type: 'submit', sender, at, content, duplicateId };
+    }
+    case KINDS.rememberSend: {
+      const [sender, at] = [decodeSender(reader), reader.u64()];
+      return { type: 'rememberSend', sender, at, address: reader.text(), text: reader.text() };
     }
     case KINDS.transact:
       return { type: 'transact', sender: decodeSender(reader), at: reader.u64(), ...decodeWork(reader) };

@@ -11,6 +11,7 @@ import type { QueueBounds } from './queue-bounds.ts';
 import type { QueueOrigin } from './queue-terms.ts';
 import {
   countOf,
+  type DirectSend,
   type Sender,
   type Submission,
   type SubmitOutcome,
@@ -172,6 +173,8 @@ export type Op = Readonly<
   | { type: 'markUnused'; queue: OpId; since: number | null }
   /** A message from a client without an MQTT session. Unlike with `publish`, a queue that it names must exist. */
   | ({ type: 'submit'; sender: Sender; at: number } & Submission)
+  /** Remembers a resend ID as `submit` does, without a message. See direct-deliveries.ts. */
+  | ({ type: 'rememberSend'; at: number } & DirectSend)
   /** Sends, acknowledgements and rejections that take effect together or not at all. */
   | ({ type: 'transact'; sender: Sender; at: number } & TransactedWork)
   | XaOp
@@ -211,7 +214,7 @@ export type Op = Readonly<
 >;
 
 /** The operations that the last release does not know. Only a current pair proposes them. Source: PROTOCOL.md §2 Formats. */
-export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([]);
+export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set(['rememberSend']);
 
 /** The result of applying an operation, returned to its proposer. */
 export type OpOutcome = Readonly<

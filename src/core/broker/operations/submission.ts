@@ -43,6 +43,9 @@ export type DuplicateId = Readonly<{ kind: 'resend' | 'explicit'; text: string }
  */
 export type Submission = Readonly<{ content: MessageContent; duplicateId: DuplicateId | null }>;
 
+/** The resend ID `text` of a message that went to a consumer of the queue at `address` without `submit`. */
+export type DirectSend = Readonly<{ sender: Sender; address: string; text: string }>;
+
 export type SubmitOutcome = Readonly<
   /** Also if a topic has no subscriber. `duplicates`: how many messages were left out because their IDs are known. */
   | { type: 'accepted'; duplicates: number }

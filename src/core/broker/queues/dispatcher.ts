@@ -13,6 +13,7 @@
 import { assert, required } from '../../../base/index.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
+import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import type { Subscription } from '../operations/subscription.ts';
@@ -282,8 +283,12 @@ export class Dispatcher implements DeliveryOwner {
     return false;
   }
 
-  /** Gives a message that is not stored to the next member in turn. Returns false if it must be stored instead. */
-  deliverDirect(message: Message, now: number): boolean {
+  /**
+   * Gives a message that is not stored to the next member in turn. Returns false if it must be stored instead. `send`: null
+   * if its sender never repeats it.
+   */
+  deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
+    if (send !== null && this.#direct?.admits(send) === false) return false;
     const { plain, areAllPlain } = this.#selections;
     const { undelivered, waiting } = this.#source();
     const isInOrder =
@@ -300,7 +305,7 @@ export class Dispatcher implements DeliveryOwner {
       { owner: this, member: next.member, delivery: next.delivery, isRedelivery: false, stage: 'direct' },
       this.#source(),
     );
-    (this.#direct ??= new DirectDeliveries()).add(unacked);
+    (this.#direct ??= new DirectDeliveries()).add(unacked, send);
     this.#takeTurn(plain, next);
     this.#lend(unacked);
     this.counters.unstored += 1;
@@ -308,7 +313,12 @@ export class Dispatcher implements DeliveryOwner {
     return true;
   }
 
-  /** The next `takeOps` stores the messages that were delivered directly. Returns false if there are none. */
+  /** Call this when `rememberSend` is applied. */
+  onRemembered(text: string): void {
+    this.#direct?.onRemembered(text);
+  }
+
+  /** The next `takeOps` stores the messages that were delivered directly, and their IDs. Returns false if there are none. */
   storeDirect(): boolean {
     const hasAny = this.#direct?.store() === true;
     if (hasAny) this.#context.hasOps(this);

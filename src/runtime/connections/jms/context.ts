@@ -20,7 +20,7 @@ export interface JmsContext extends ConnectionContext {
   readonly conversions: Conversions;
   readonly memory: SharedBudget;
   /** Messages of clients without credit that are not stored yet. They outlast their connections. */
-  readonly sendQueues: Set<Readonly<{ drop(why: string): void }>>;
+  readonly sendQueues: Set<Readonly<{ clientId: string; isDeparted: boolean; drop(why: string): void }>>;
   /** Producers that grant no credit because of backpressure. Each is called when that has ended. */
   readonly paused: Set<Readonly<{ updateCredit(): void }>>;
 }

@@ -72,6 +72,8 @@ export class SendQueue implements Waiter {
   #refuseAt = Infinity;
   /** The same once it has left. */
   #dropAt: number | null = null;
+  /** False once no earlier connection of its client has messages left. */
+  #mayFollowOthers = true;
 
   /** `onProgress`: called after each step that was no part of a read. */
   constructor(client: JmsClient, onProgress: () => void) {
@@ -85,6 +87,10 @@ export class SendQueue implements Waiter {
 
   get clientId(): string {
     return this.#client.containerId;
+  }
+
+  get isDeparted(): boolean {
+    return !this.#client.connection.isOpen;
   }
 
   get length(): number {
@@ -170,7 +176,8 @@ export class SendQueue implements Waiter {
       if (admitted instanceof Refusal) this.#finish(1, admitted);
       else if (
         work?.stage === 'committed' ||
-        (admitted?.length === 1 && admitted.every((only) => this.rules.passTransient(only, mayGoDirect)))
+        (admitted?.length === 1 &&
+          admitted.every((only) => this.rules.passTransient(only, mayGoDirect && this.#isOnlySender())))
       )
         this.#finish(1, null);
       else return this.#propose(until);
@@ -216,6 +223,14 @@ export class SendQueue implements Waiter {
     this.flush();
     this.#onProgress();
   };
+
+  /** Two connections of a client can have the same message. While both have messages to store, only the journal's order shows the repeat. */
+  #isOnlySender(): boolean {
+    this.#mayFollowOthers &&= [...this.#client.context.sendQueues].some(
+      ({ isDeparted, clientId }) => isDeparted && clientId === this.clientId,
+    );
+    return !this.#mayFollowOthers && !this.isDeparted;
+  }
 
   #admit(entry: Entry): Entry['item']['admitted'] {
     const { item } = entry;

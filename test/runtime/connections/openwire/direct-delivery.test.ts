@@ -3,14 +3,18 @@ import { expect, test } from 'vitest';
 import { ACK } from '../../../../src/core/openwire/index.ts';
 import { splitAddress } from '../../../../src/core/translation/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
+import { CURRENT_RELEASE, PREVIOUS_RELEASE } from '../../../../src/verify/simulator/pair/sim-release.ts';
 import { AmqpPair, textMessage } from '../../../support/memory/amqp-pair.ts';
 import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
 
 /** Shorter than the time after which an unacknowledged message is stored. */
 const MOMENT_MS = 40;
 
-async function waitingConsumer(directDelivery = true) {
-  const pair = await AmqpPair.start({ queues: queuesFrom({ q: { from: [], directDelivery } }) });
+async function waitingConsumer(directDelivery = true, secondary = CURRENT_RELEASE) {
+  const pair = await AmqpPair.start({
+    queues: queuesFrom({ q: { from: [], directDelivery } }),
+    releases: { primary: CURRENT_RELEASE, secondary },
+  });
   const [sender, consumer] = [await OpenWireClient.connect(pair), await OpenWireClient.connect(pair)];
   await consumer.consume('q');
   const send = (text: string, fields: object = {}): void =>
@@ -102,6 +106,112 @@ test.each([
   const reader = await readAll();
   expect(reader.texts).toEqual(texts);
 });
+
+test.each(['reconnection', 'switchover', 'crash'] as const)(
+  'after a %s, the repeats of finished messages are dropped, and no other message',
+  async (how) => {
+    const { pair, sender, consumer, storedSoFar, readAll } = await waitingConsumer();
+    const [a, b, lost] = ['a', 'b', 'lost'].map((text) => sender.message('q', text, { isPersistent: false }));
+    sender.write(a, b);
+    await pair.run(MOMENT_MS);
+    consumer.write(consumer.ack(consumer.messages));
+    await pair.run(MOMENT_MS);
+    expect([consumer.texts, storedSoFar()]).toEqual([['a', 'b'], 0]);
+    for (const client of [sender, consumer]) client.socket.close();
+    if (how !== 'reconnection') await pair.takeOver(how);
+    const reader = await readAll();
+    (await OpenWireClient.connect(pair, { isReconnect: true }, sender.id)).write(a, b, lost);
+    await pair.run(400);
+    expect(reader.texts).toEqual(['lost']);
+  },
+);
+
+test.each([
+  ['switchover', 0, 'a*'],
+  ['crash', 200, 'a*'],
+  ['crash', MOMENT_MS, 'a'],
+] as const)(
+  'after a %s %i ms later, a repeated message that is not finished arrives once',
+  async (how, waitMs, text) => {
+    const { pair, sender, consumer, readAll } = await waitingConsumer();
+    const a = sender.message('q', 'a', { isPersistent: false });
+    sender.write(a);
+    while (consumer.messages.length === 0) await pair.run(1);
+    await pair.run(waitMs);
+    await pair.takeOver(how);
+    const reader = await readAll();
+    const again = await OpenWireClient.connect(pair, { isReconnect: true }, sender.id);
+    if (reader.messages.length > 0) await reader.request(reader.ack(reader.messages));
+    again.write(a);
+    await pair.run(400);
+    expect(reader.texts).toEqual([text]);
+  },
+);
+
+test.each([true, false])(
+  'a repeat is dropped while its ID is not committed (acknowledged: %s)',
+  async (isAcknowledged) => {
+    const { pair, sender, consumer } = await waitingConsumer();
+    const a = sender.message('q', 'a', { isPersistent: false });
+    sender.write(a);
+    while (consumer.messages.length === 0) await pair.run(1);
+    const again = new OpenWireClient(pair, sender.id);
+    const connectionId = { kind: 'ConnectionId', connection: sender.id } as const;
+    const login = again.ask({
+      kind: 'ConnectionInfo',
+      connectionId,
+      isFaultTolerant: true,
+      isReconnect: true,
+    });
+    while (login() !== 'ok') await pair.run(1);
+    if (isAcknowledged) consumer.write(consumer.ack(consumer.messages));
+    await pair.run(2);
+    again.write(a);
+    await pair.run(400);
+    expect(consumer.texts).toEqual(['a']);
+  },
+);
+
+test('a repeat is dropped while the earlier connection is still storing its message', async () => {
+  for (let waitMs = 0; waitMs < 8; waitMs += 1) {
+    const { pair, sender, consumer } = await waitingConsumer();
+    const a = sender.message('q', 'a', { isPersistent: false });
+    const again = new OpenWireClient(pair, sender.id);
+    await pair.run(MOMENT_MS);
+    const connectionId = { kind: 'ConnectionId', connection: sender.id } as const;
+    again.write({ kind: 'ConnectionInfo', connectionId, isFaultTolerant: true, isReconnect: true }, a);
+    await pair.run(waitMs);
+    sender.write(sender.message('other', 'before'), a);
+    await pair.run(400);
+    expect(consumer.texts, `after ${waitMs} ms`).toEqual(['a']);
+  }
+});
+
+test('a client without failover causes no entry', async () => {
+  const { pair, consumer } = await waitingConsumer();
+  const sender = await OpenWireClient.connect(pair, { isFaultTolerant: false });
+  await pair.run(5_000);
+  const { appliedSeq } = pair.server.broker;
+  sender.write(sender.message('q', 'a', { isPersistent: false }));
+  await pair.run(MOMENT_MS);
+  consumer.write(consumer.ack(consumer.messages));
+  await pair.run(MOMENT_MS);
+  expect([consumer.texts, pair.server.broker.appliedSeq]).toEqual([['a'], appliedSeq]);
+});
+
+test.each([
+  [true, 1],
+  [false, 0],
+])(
+  'beside the last release, the message of a client with failover: %s is stored %i times',
+  async (isFaultTolerant, stored) => {
+    const { pair, consumer, storedSoFar } = await waitingConsumer(true, PREVIOUS_RELEASE);
+    const sender = await OpenWireClient.connect(pair, { isFaultTolerant });
+    sender.write(sender.message('q', 'a', { isPersistent: false }));
+    while (consumer.messages.length === 0) await pair.run(1);
+    expect(storedSoFar()).toBe(stored);
+  },
+);
 
 test('a browser sees a message that a consumer has just got', async () => {
   const { pair, sender, consumer, send } = await waitingConsumer();
