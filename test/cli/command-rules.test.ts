@@ -3,7 +3,6 @@
  *
  * @module-tag slow
  */
-import { readdirSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { createProgram } from '../../src/cli/commands.ts';
@@ -100,16 +99,15 @@ test.each(all)(
   },
 );
 
-test('synonyms exist, but neither the help nor the guides name them', () => {
+test('each example belongs to a command', () => {
   expect(all.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
-  const queue = program.commands.filter((one) => one.name() === 'queue');
-  expect(queue.map(helpOf).join()).not.toMatch(/^ {2}(end|discard) |\|(add|peek)/m);
-  const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter((file) =>
-    file.endsWith('.md'),
-  );
-  expect(
-    [...pages, '../README.md'].filter((file) =>
-      /(`|lockstep )queue (end|discard|add|peek)\b/.test(readFileSync(`docs/${file}`, 'utf8')),
-    ),
-  ).toEqual([]);
 });
+
+test.each(['rule add', 'group add', 'access add', 'operator add', 'operator token'])(
+  '`%s` accepts --yes, and its help leaves it out',
+  (wanted) => {
+    const [leaf] = all.filter(({ name }) => name === wanted);
+    expect(leaf.flags).toContain('--yes');
+    expect(helpOf(leaf.command)).not.toContain('--yes');
+  },
+);

@@ -36,6 +36,16 @@ async function faults(triggers: string, head = HEAD, purpose: 'look' | 'run' = '
   return error.issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
 }
 
+test.each(['amqpWaits', 'notDeclared', 'oldSettings', 'forwardNotDeclared', 'forwardOldSettings'])(
+  'a trigger may name the cause %s, which only the last release reports',
+  async (cause) => {
+    const { triggers } = await load(
+      `  a: { on: problem, when: { cause: ${cause} }, email: { to: a@example.org } }\n`,
+    );
+    expect(Object.keys(triggers)).toEqual(['a']);
+  },
+);
+
 test('a trigger has what was given, and its defaults for the rest', async () => {
   const { triggers, mail } = await load(`  unprotected:
     when: { word: [ALONE, DOWN] }

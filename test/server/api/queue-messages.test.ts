@@ -339,7 +339,7 @@ test('dead letters keep their reason only among dead letters', async () => {
 });
 
 test('a queue that keeps its order goes on when the message that waits for redelivery is moved away', async () => {
-  const { pair, run, wait } = await operator();
+  const { pair, run } = await operator();
   const redelivery = { immediate: 0, delayMs: 60_000, multiplier: 2, delayMaxMs: 60_000 };
   await pair.commit({ ...queue('a'), terms: { redelivery, keepsOrder: true } });
   await pair.fill('a', 'bad');
