@@ -22,7 +22,8 @@ export function onlyNamedServe({ pair }: CheckerView): Checker {
       const { claim } = server.pair.context;
       if (claim === null || serving.get(server.me) === claim.claimId) return null;
       if (isNamed(server)) named.add(claim.claimId);
-      else named.delete(claim.claimId);
+      // A block that is damaged after the claim's write says nothing against the claim.
+      else if (pair.lockBackend.reading().kind !== 'damaged') named.delete(claim.claimId);
       return null;
     },
     onCommit: (server) => {
