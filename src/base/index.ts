@@ -115,7 +115,6 @@ export {
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
 export { isOlderRelease, LAST_RELEASE } from './releases.ts';
-export { FEATURE_FORMATS, includesFeature, LATEST_FEATURE, releasesOf, type Feature } from './features.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export { isInFamily, mayOverlapFamily, queueFamilyOf, QUEUES, type QueueFamily } from './queue-family.ts';
 export {
@@ -135,7 +134,6 @@ export {
   type Turns,
 } from './turns.ts';
 export {
-  featureOfSettings,
   mapQueueSettings,
   QUEUE_DEFAULTS,
   BACKOFF_KEYS,

@@ -3,19 +3,17 @@
  * console's form all derive from this table. Each reaches the broker in the queue's policy: see core/broker/queues/queue-policy.ts.
  */
 import { OWN_DEAD_LETTER_QUEUE } from './dead-letter-queue.ts';
-import { newestFeature, type Feature } from './features.ts';
 import { countText, profileSizeText, profileTimeText } from './format.ts';
 import { choice, count, flag, milliseconds, size, text, type AnyOption, type ValuesOf } from './option.ts';
 
 const GIB = 1024 ** 3;
 
-/** `label`: for forms and help. `feature`: what the stores need for it. `words`: for its choices. */
+/** `label`: for forms and help. `words`: for its choices. */
 const setting = <O extends AnyOption>(
   label: string,
-  feature: Feature,
   option: O,
   words: Readonly<Record<string, string>> = {},
-) => ({ ...option, label, feature, words, isInherited: true as const });
+) => ({ ...option, label, words, isInherited: true as const });
 
 const delay = (value: number, meaning: string, min: number) => ({
   ...milliseconds(value, meaning, { min, max: 7 * 86_400_000 }),
@@ -25,12 +23,10 @@ const delay = (value: number, meaning: string, min: number) => ({
 export const QUEUE_SETTINGS = {
   messagesMax: setting(
     'Maximum messages',
-    'declaredQueues',
     count(1_000_000, 'Maximum number of messages in the queue.', { min: 1, max: 4_000_000_000 }),
   ),
   sizeMax: setting(
     'Maximum size',
-    'declaredQueues',
     size(GIB, 'Maximum size of the messages in the queue: payloads and properties.', {
       min: 1024,
       max: 100_000 * GIB,
@@ -38,7 +34,6 @@ export const QUEUE_SETTINGS = {
   ),
   whenFull: setting(
     'When it is full',
-    'declaredQueues',
     choice(
       'refuse',
       ['refuse', 'dropOldest'] as const,
@@ -46,7 +41,7 @@ export const QUEUE_SETTINGS = {
     ),
     { refuse: 'refuse new messages', dropOldest: 'drop the oldest messages' },
   ),
-  timeToLive: setting('Default time to live (0: none)', 'deliverySettings', {
+  timeToLive: setting('Default time to live (0: none)', {
     ...milliseconds(
       0,
       'A new message without an expiry expires after this time. Dead letters and moved messages get none. 0: none.',
@@ -56,7 +51,6 @@ export const QUEUE_SETTINGS = {
   }),
   whenExpired: setting(
     'When a message expires',
-    'managedQueues',
     choice(
       'drop',
       ['drop', 'deadLetter'] as const,
@@ -66,7 +60,6 @@ export const QUEUE_SETTINGS = {
   ),
   failuresMax: setting(
     'Failures until dead letter (0: never)',
-    'declaredQueues',
     count(
       20,
       'Number of its own failures after which a message becomes a dead letter. docs/reference/queues.md says what counts as one. 0: never.',
@@ -75,7 +68,6 @@ export const QUEUE_SETTINGS = {
   ),
   rejectedRetries: setting(
     'Retries of a rejected message',
-    'deliverySettings',
     count(
       0,
       'A message that a client rejects or gives up on is delivered again, with backoff, unless it has already failed this often. 0: it becomes a dead letter at once.',
@@ -84,7 +76,6 @@ export const QUEUE_SETTINGS = {
   ),
   deadLetterQueue: setting(
     'Queue for its dead letters',
-    'namedDeadLetterQueues',
     text(
       OWN_DEAD_LETTER_QUEUE,
       "Queue that gets the dead letters, such as ActiveMQ.DLQ for all. A * stands for the queue's own name.",
@@ -92,7 +83,6 @@ export const QUEUE_SETTINGS = {
   ),
   redeliveryDelay: setting(
     'First redelivery delay (0: no backoff)',
-    'backoff',
     delay(
       1_000,
       'Time that a failed message first waits, once its immediate retries are used up. 0: no backoff, so every retry is immediate.',
@@ -101,21 +91,18 @@ export const QUEUE_SETTINGS = {
   ),
   redeliveryImmediate: setting(
     'Retries before the first delay',
-    'backoff',
     count(3, 'With redeliveryDelay: number of retries that do not wait.', { min: 0, max: 65_535 }),
   ),
-  redeliveryMultiplier: setting('Factor for each further delay', 'backoff', {
+  redeliveryMultiplier: setting('Factor for each further delay', {
     ...count(2, 'With redeliveryDelay: each further delay is this many times as long.', { min: 1, max: 100 }),
     hasDecimals: true,
   }),
   redeliveryDelayMax: setting(
     'Longest redelivery delay',
-    'backoff',
     delay(60_000, 'With redeliveryDelay: the delays grow up to this time.', 1),
   ),
   keepOrder: setting(
     'Keep the order during a delay',
-    'backoff',
     flag(
       false,
       'With redeliveryDelay: no message passes one that waits. Otherwise, only those of its message group wait with it.',
@@ -124,7 +111,6 @@ export const QUEUE_SETTINGS = {
   ),
   prioritizedMessages: setting(
     'Deliver by priority',
-    'inheritedSettings',
     flag(
       true,
       'Messages with a higher priority are delivered first. false: messages keep their order, as by default in ActiveMQ. A change applies once all consumers of the queue have left.',
@@ -133,7 +119,6 @@ export const QUEUE_SETTINGS = {
   ),
   prefetchMax: setting(
     'Highest prefetch (0: no limit)',
-    'deliverySettings',
     count(0, 'Maximum number of messages that a consumer gets ahead, whatever it asks for. 0: no limit.', {
       min: 0,
       max: 100_000,
@@ -141,7 +126,6 @@ export const QUEUE_SETTINGS = {
   ),
   directDelivery: setting(
     'Deliver non-persistent messages directly',
-    'inheritedSettings',
     flag(
       true,
       'A non-persistent message goes to a waiting consumer without being stored first, so a takeover can lose it. docs/reference/queues.md has the conditions.',
@@ -150,7 +134,6 @@ export const QUEUE_SETTINGS = {
   ),
   parked: setting(
     'Expect messages to stay',
-    'parkedQueues',
     flag(
       false,
       'Messages are meant to stay in this queue, so a missing consumer is no problem. Delivery is not affected.',
@@ -168,13 +151,6 @@ export const mapQueueSettings = <T>(valueOf: (key: QueueSettingKey) => T): Recor
   Object.fromEntries(QUEUE_SETTING_KEYS.map((key) => [key, valueOf(key)])) as Record<QueueSettingKey, T>; // All keys.
 
 export const QUEUE_DEFAULTS = mapQueueSettings((key) => QUEUE_SETTINGS[key].default) as QueueSettingValues; // Each has its own type.
-
-/** Returns the feature that a command with these settings needs. */
-export const featureOfSettings = (given: Readonly<Partial<Record<QueueSettingKey, unknown>>>): Feature =>
-  newestFeature(
-    'managedQueues',
-    QUEUE_SETTING_KEYS.filter((key) => given[key] !== undefined).map((key) => QUEUE_SETTINGS[key].feature),
-  );
 
 /** These have no effect while `redeliveryDelay` is 0. */
 export const BACKOFF_KEYS: readonly QueueSettingKey[] = [

@@ -1,5 +1,5 @@
 /** Defines the errors of the backchannel. They contain only addresses and names, never a secret or a message. */
-import { CodedError } from '../../base/index.ts';
+import { LAST_RELEASE, CodedError } from '../../base/index.ts';
 
 export const channelErrors = {
   LS_CHANNEL_PORT: (hostPort: string, why: string) =>
@@ -13,7 +13,7 @@ export const channelErrors = {
   LS_CHANNEL_SELF: (peer: string) =>
     `this server has connected to itself at ${peer}. Set peer.host and peer.port to the other server's backchannel`,
   LS_CHANNEL_VERSION: (peer: string) =>
-    `${peer} runs a release that can't form a pair with this one. Upgrade both servers to 0.8.0 first, or stop both and start both with this release (docs/operate/upgrade.md)`,
+    `${peer} runs a release that can't form a pair with this one. Upgrade both servers to ${LAST_RELEASE} first, or stop both and start both with this release (docs/operate/upgrade.md)`,
   LS_CHANNEL_TLS: (peer: string) =>
     `this server and ${peer} can't connect, because one of them requires encryption (backchannel.tls: required) and the other has turned it off. Set backchannel.tls: required on both`,
   LS_CHANNEL_REPLACED: (peer: string, server: string) =>

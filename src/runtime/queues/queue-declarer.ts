@@ -33,9 +33,6 @@ export class QueueDeclarer implements BrokerPlugin {
     this.#deps = deps;
   }
 
-  /** Until its callers are gone. */
-  readonly whyNot: string | null = null;
-
   isThrottling(): boolean {
     return this.#missing.length > 0;
   }

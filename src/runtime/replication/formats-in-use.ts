@@ -119,21 +119,4 @@ export class FormatsInUse {
       });
     for (const callback of this.#waiting.splice(0)) callback();
   }
-
-  // Until their callers are gone.
-  get current(): StoreFormats {
-    return this.#deps.replica.store.uses;
-  }
-  has(_: string): boolean {
-    return true;
-  }
-  mayPropose(_: string): boolean {
-    return true;
-  }
-  whyNotRaise(_: string): string | null {
-    return null;
-  }
-  raise(_: string): Promise<string | null> {
-    return Promise.resolve(null);
-  }
 }

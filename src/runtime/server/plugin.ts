@@ -20,7 +20,7 @@ export type PluginHost = Readonly<{
   amqp: AmqpOptions;
   replication: Replication;
   metadata: ReplicatedMetadata;
-  declarations: Pick<QueueDeclarer, 'whyNot' | 'redeclare'>;
+  declarations: Pick<QueueDeclarer, 'redeclare'>;
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget' | 'onEnded'>;
   ensureQueue: Destinations['ensureQueue'];
   pairLabel: () => string;

@@ -49,7 +49,6 @@ export class EndpointHarness {
         since: {},
         current: () => ({ flow: { word: 'MOVING', means: '' }, problems: [], more: 0 }),
       },
-      declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined, countPurged: () => undefined },
       changes: { serialised: (_: string, change: () => Promise<unknown>) => change() },
       queueMeter: { flowOf: () => null, now: () => 0 },
