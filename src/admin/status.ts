@@ -7,6 +7,7 @@ import type {
   DropAccount,
   ForwardReport,
   SessionQueuesReport,
+  UpgradeReport,
   BranchReport,
   LimitReport,
   MoreQueues,
@@ -71,6 +72,8 @@ export type ServerStatus = ReportedStatus &
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
     sessionQueues?: SessionQueuesReport;
+    /** Absent once the pair has the current format. */
+    upgrade?: UpgradeReport;
     /** Missing messages about which an operator must decide. Absent if there are none. */
     salvage?: readonly SalvageReport[];
     integrity: IntegrityReport;

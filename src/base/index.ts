@@ -114,7 +114,7 @@ export {
 } from './protocols.ts';
 export { foreignQueueName, foreignTopic, queuePatternIssue, type ForeignName } from './foreign-names.ts';
 export { DamageError, damageIn, type Damage } from './damage-error.ts';
-export { isOlderRelease, LAST_RELEASE } from './releases.ts';
+export { isOlderRelease, LAST_RELEASE, NEEDS_CURRENT_FORMAT } from './releases.ts';
 export { matchesPattern, matchesPieces } from './pattern.ts';
 export { isInFamily, mayOverlapFamily, queueFamilyOf, QUEUES, type QueueFamily } from './queue-family.ts';
 export {

@@ -66,6 +66,7 @@ export const PROBLEM_CAUSES = {
   memoryScarce: cause('store', 'warning', 'the lasting state takes most of its memory'),
   slowDisk: cause('store', 'warning', 'a disk is slow'),
   frequentRepairs: cause('store', 'warning', 'the store needs frequent repairs'),
+  upgradeUnfinished: cause('store', 'info', 'the stores still have the format of the last release'),
 
   paused: holding('queue', 'minor', 'delivery is paused'),
   noConsumer: holding('queue', 'minor', 'no consumer is connected'),

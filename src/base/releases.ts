@@ -3,6 +3,9 @@
 /** The only earlier release with which a server works in one pair. */
 export const LAST_RELEASE = '0.8.0';
 
+/** What users are missing while their pair is upgrading, each as a noun phrase. */
+export const NEEDS_CURRENT_FORMAT: readonly string[] = [];
+
 const numbersOf = (release: string): string => release.replace(/[-+].*/, '');
 
 export const isOlderRelease = (release: string, other: string): boolean =>

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
-import { bytesText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
-import { lossesText, lostMessages } from '../../core/verdict/index.ts';
+import { bytesText, LAST_RELEASE, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import { lossesText, lostMessages, upgradeRefusalText } from '../../core/verdict/index.ts';
 import { printRefusal, readFromActive, sendToActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -51,7 +51,7 @@ export function addStoreCommand(program: Command): void {
   eitherServerCommand(
     store,
     'upgrade',
-    'use the latest format of the stores, which earlier releases do not open',
+    'finish an upgrade that store.keepCompatibleWith holds; the pair can then no longer go back',
   )
     .option('--yes', "don't ask for a confirmation", false)
     .action(upgrade);
@@ -130,13 +130,37 @@ async function giveUp(flags: Flags): Promise<void> {
 
 async function upgrade(flags: Flags): Promise<void> {
   const servers = await namedServersOf(flags);
-  await requireConfirmation('This ends the way back to the last release.', 'the new format', {
-    flag: '--yes',
-    isConfirmed: flags.yes,
+  const active = await readFromActive(servers, async (client) => {
+    const [{ isServing }, status] = await Promise.all([
+      client.get('/store'),
+      client.get('/status', { queues: 'worst' }),
+    ]);
+    return { isServing, ...status };
   });
-  const result = await sendToActive(servers, (client) => client.post('/store-upgrade', {}));
+  const refuse = (server: ServerName): void =>
+    printRefusal({
+      kind: 'refused',
+      code: 'LS_STORE_UPGRADE',
+      why: upgradeRefusalText({ waitsFor: 'release', server }),
+    });
+  // That release would answer for its own format.
+  if (active.version === LAST_RELEASE) return refuse(active.server);
+  const isHeld = active.upgrade?.waitsFor === 'hold';
+  if (isHeld)
+    await requireConfirmation(
+      `The pair can then no longer go back to release ${LAST_RELEASE}.`,
+      'the new format',
+      { flag: '--yes', isConfirmed: flags.yes },
+    );
+  const result = await sendToActive(servers, (client) =>
+    client.post('/store-upgrade', { raiseFormat: isHeld }),
+  );
   if (result.kind !== 'done') return printRefusal(result);
-  console.log('The stores have the current format.');
+  // The last release has taken over meanwhile.
+  if (!Object.hasOwn(result, 'wasCurrent')) return refuse(otherServer(active.server));
+  console.log(
+    `The stores ${result.wasCurrent ? 'already' : 'now'} have the format of release ${active.version}.`,
+  );
 }
 
 async function confirmLoss(flags: Flags): Promise<void> {

@@ -10,6 +10,7 @@ import {
 } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import {
+  upgradeObstacleText,
   dropAccountText,
   forwardText,
   syncText,
@@ -103,6 +104,10 @@ const OPTIONAL_ROWS: readonly Row[] = [
       ...queueLines(status, '', isServing(status)),
       ...(status.dropAccounts ?? []).map(dropAccountText),
     ],
+  ],
+  [
+    'upgrade',
+    ({ upgrade }) => (upgrade === undefined ? '' : `unfinished: ${upgradeObstacleText(upgrade).why}`),
   ],
   ['LDAP', ({ ldap }) => ldap?.state ?? ''],
   ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],

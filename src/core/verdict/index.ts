@@ -90,3 +90,9 @@ export {
   BRANCH_WARNINGS,
   type BranchReport,
 } from './branch-report.ts';
+export {
+  UPGRADE_OBSTACLES,
+  upgradeObstacleText,
+  upgradeRefusalText,
+  type UpgradeReport,
+} from './upgrade-report.ts';

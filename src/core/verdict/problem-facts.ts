@@ -38,6 +38,7 @@ import { lossFacts, type Losses } from './salvage-report.ts';
 import { sessionQueueFacts, type SessionQueuesReport } from './session-queues.ts';
 import { frequentRepairs, type IntegrityReport } from './store-report.ts';
 import { unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
+import type { UpgradeReport } from './upgrade-report.ts';
 
 type Listed<T> = readonly Readonly<T>[] | undefined;
 
@@ -70,6 +71,7 @@ export type ProblemStatus = ReportedStatus &
     moreQueues?: MoreQueues | undefined;
     dropAccounts?: Listed<DropAccount>;
     sessionQueues?: SessionQueuesReport | undefined;
+    upgrade?: UpgradeReport | undefined;
     services?: Listed<{
       name: string;
       state: string;
@@ -148,6 +150,9 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   yield* limitFacts(active?.limits);
   yield* branchFacts(active?.xaBranches, active?.pairTime ?? now);
   yield* profileFacts(both);
+  // The last release reports none.
+  const upgrade = active?.upgrade ?? both.find((status) => status.upgrade !== undefined)?.upgrade;
+  if (upgrade !== undefined) yield { cause: 'upgradeUnfinished', upgrade };
 }
 
 function* memoryFacts({ server, memory }: ProblemStatus): Generator<ProblemFact> {

@@ -11,6 +11,7 @@ import { throttlingText } from './replication-text.ts';
 import { lossWording } from './salvage-report.ts';
 import { sessionQueueWording } from './session-queues.ts';
 import { frequentRepairsText } from './store-report.ts';
+import { upgradeWording } from './upgrade-report.ts';
 
 export const RENEW_CERTIFICATE =
   'renew the certificate on that machine (with lockstep certificates, if lockstep init created it), then run lockstep reload there';
@@ -57,6 +58,8 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'limitReached':
     case 'limitNear':
       return limitWording(fact);
+    case 'upgradeUnfinished':
+      return upgradeWording(fact);
     case 'oldBranch':
       return branchWording(fact);
     case 'sessionQueueLong':

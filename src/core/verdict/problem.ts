@@ -18,6 +18,7 @@ import type { ProfileFact } from './profile-report.ts';
 import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
 import type { LossFact } from './salvage-report.ts';
 import type { SessionQueueFact } from './session-queues.ts';
+import type { UpgradeFact } from './upgrade-report.ts';
 
 export const PAIR_SUBJECT = 'The pair';
 
@@ -106,6 +107,7 @@ export type ProblemFact =
   | LimitFact
   | BranchFact
   | SessionQueueFact
+  | UpgradeFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
 

@@ -131,8 +131,9 @@ export abstract class PairView {
   /** The same, with what else decides the step to the current format. */
   get upgradePeer(): UpgradePeer | null {
     const { theirRelease, theyHoldUpgrade } = this.components.link;
-    const isStandby = this.step === 'ACTIVE.together' && this.peerState === 'PASSIVE';
-    return theirRelease && { holdsUpgrade: theyHoldUpgrade, isStandby, ...theirRelease };
+    const hasStandby = this.step === 'ACTIVE.together' && this.peerState === 'PASSIVE';
+    const role = hasStandby ? 'standby' : this.state === 'PASSIVE' ? 'active' : null;
+    return theirRelease && { holdsUpgrade: theyHoldUpgrade, role, ...theirRelease };
   }
 
   /** The peer's hello; null if it is not connected. */

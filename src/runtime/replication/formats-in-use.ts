@@ -2,7 +2,7 @@
  * Knows if the pair is current or upgrading, and takes the step from one to the other. A store first records that it
  * uses a format, and only then is anything of this format written there. Source: PROTOCOL.md §2 Formats.
  */
-import { LAST_RELEASE, type Log } from '../../base/index.ts';
+import { assert, LAST_RELEASE, type Log } from '../../base/index.ts';
 import {
   covers,
   CURRENT_FORMATS,
@@ -11,16 +11,13 @@ import {
   type Release,
   type StoreFormats,
 } from '../../core/pair/index.ts';
+import type { UpgradeReport } from '../../core/verdict/index.ts';
 import type { Replica } from './replica.ts';
 
-/** What the connected peer has announced, including its last heartbeat. `isStandby`: it is in sync with this active server. */
-export type UpgradePeer = Release & Readonly<{ holdsUpgrade: boolean; isStandby: boolean }>;
+/** What the connected peer has announced, including its last heartbeat. `role`: null unless the two servers are in sync. */
+export type UpgradePeer = Release & Readonly<{ holdsUpgrade: boolean; role: 'active' | 'standby' | null }>;
 
-/**
- * What the step to the current format waits for. `peer`: the other server is not the standby of this one. `release`: it runs
- * the last release. `hold`: a profile holds the step.
- */
-export type UpgradeObstacle = 'peer' | 'release' | 'hold';
+type UpgradeObstacle = UpgradeReport['waitsFor'];
 
 export type FormatsInUseDeps = Readonly<{
   knows: StoreFormats;
@@ -39,6 +36,7 @@ export class FormatsInUse {
   #step: 'none' | 'recording' | 'confirming' = 'none';
   /** False if the peer that was connected last has the last release, or holds the step. */
   #peerAllows = true;
+  #hasLateHold = false;
   readonly #waiting: (() => void)[] = [];
 
   constructor(deps: FormatsInUseDeps) {
@@ -55,13 +53,13 @@ export class FormatsInUse {
     else this.#waiting.push(callback);
   }
 
-  /** Null if the pair is current, or if the step can be taken now. */
+  /** What the step waits for. Null if the pair is current, or if nothing is in the way. */
   get obstacle(): UpgradeObstacle | null {
     const { knows, peer: peerOf, holdsUpgrade } = this.#deps;
     const peer = peerOf();
     if (this.isCurrent || this.#step !== 'none') return null;
     if (![knows, peer?.knows ?? knows].every((one) => covers(one, CURRENT_FORMATS))) return 'release';
-    if (peer?.isStandby !== true) return 'peer';
+    if (peer === null || peer.role === null) return 'sync';
     // After an interrupted step, the way back has ended already.
     return (holdsUpgrade() || peer.holdsUpgrade) && !covers(peer.uses, CURRENT_FORMATS) ? 'hold' : null;
   }
@@ -74,7 +72,8 @@ export class FormatsInUse {
     if (this.#step === 'confirming' && (peer === null || covers(peer.uses, CURRENT_FORMATS))) {
       this.#step = 'none';
       this.#becameCurrent(true);
-    } else if (this.obstacle === null) void this.takeStep();
+    } else if (peer?.role === 'standby' && this.obstacle === null) void this.takeStep();
+    this.#warnOfLateHold();
   }
 
   /** Takes the step even if a profile holds it. Resolves with null when the pair is current, or else with the obstacle. */
@@ -82,6 +81,7 @@ export class FormatsInUse {
     const { obstacle } = this;
     if (obstacle !== null && obstacle !== 'hold') return obstacle;
     if (this.#step === 'none' && !this.isCurrent) {
+      assert(this.#deps.peer()?.role === 'standby', 'the active server takes the step');
       this.#step = 'recording';
       await this.#record(CURRENT_FORMATS);
       this.#step = 'confirming';
@@ -109,6 +109,17 @@ export class FormatsInUse {
     await replica.uses(formats);
     announce();
     if (this.isCurrent && !wasCurrent) this.#becameCurrent(!isNew);
+  }
+
+  #warnOfLateHold(): void {
+    const isLate = this.isCurrent && this.#deps.holdsUpgrade();
+    if (isLate && !this.#hasLateHold)
+      this.#deps.log.write({
+        level: 'warn',
+        code: 'LS_STORE_UPGRADED',
+        text: `store.keepCompatibleWith has no effect, because the stores have the new format. Only a backup leads back to release ${LAST_RELEASE}. Remove the key`,
+      });
+    this.#hasLateHold = isLate;
   }
 
   #becameCurrent(isUpgrade: boolean): void {

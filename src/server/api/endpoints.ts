@@ -51,8 +51,8 @@ import {
   storeGiveUpEndpoint,
   storeConfirmLossEndpoint,
   storeRemoveOutdatedEndpoint,
-  storeUpgradeEndpoint,
 } from './store.ts';
+import { storeUpgradeEndpoint } from './upgrade.ts';
 import { watchesEndpoint } from './watches.ts';
 import { caKeyEndpoint, replaceEndpoint } from './replace.ts';
 import { reloadEndpoint } from './reload.ts';

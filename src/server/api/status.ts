@@ -25,6 +25,7 @@ import { forwardSchema, forwardReportsOf } from '../../features/forwards/server/
 import { repositorySummaryFields } from '../../features/repositories/server/repository-endpoints.ts';
 import { serviceSchema } from '../../features/services/server/service-endpoints.ts';
 import { integrityReportOf, integritySchema } from './store.ts';
+import { upgradeReportOf, upgradeSchema } from './upgrade.ts';
 
 const stamp = z.object({ epoch: z.number(), seq: z.number() });
 const unmetNeed = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
@@ -234,6 +235,7 @@ export const statusEndpoint = endpoint({
       .describe(
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
+    upgrade: upgradeSchema.optional().describe('What an unfinished upgrade waits for.'),
     sessionQueues: z
       .object({
         count: z.number(),
@@ -391,6 +393,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const unsentAlerts = server.triggers.unsent();
   const { changedCertificate, unready } = server.readiness;
   const limits = server.limits.reports;
+  const upgrade = upgradeReportOf(server);
   const sessionQueues = server.queueMonitor.report;
   const failedChecks = server.guard.failures;
   const xaBranches = branchReport(server.broker);
@@ -421,6 +424,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(sessionQueues && { sessionQueues }),
+    ...(upgrade && { upgrade }),
     memory: server.memory(),
     ...(limits.length === 0 ? {} : { limits }),
     ...(xaBranches && { xaBranches }),

@@ -1,6 +1,6 @@
 /** Checks this server's store, and takes an operator's decisions about damage. Source: PROTOCOL.md §2 Repair. */
 import * as z from 'zod';
-import { listOf, raiseFormatSchema, resultSchema } from '../../admin/index.ts';
+import { listOf, resultSchema } from '../../admin/index.ts';
 import { lossesText, lostMessages, type IntegrityReport } from '../../core/verdict/index.ts';
 import { CHECK_RESULTS } from '../../runtime/replication/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
@@ -98,22 +98,6 @@ export const storeConfirmLossEndpoint = endpoint({
       ? unconfirmedResult()
       : doneResult({ lost });
   },
-});
-
-export const storeUpgradeEndpoint = endpoint({
-  role: 'decide',
-  meaning: 'Puts the latest format of the stores into use, permanently.',
-  requestSchema: z.strictObject({ raiseFormat: raiseFormatSchema }),
-  responseSchema: resultSchema({}),
-  needsActive: () => true,
-  event: () => ({ order: 'store', why: 'upgrade the format' }),
-  handle: async ({ replication }) =>
-    (await replication.formats.takeStep()) === null
-      ? doneResult({})
-      : refusedResult(
-          'LS_ADMIN_OLD',
-          'both servers must run this release and be in sync. Finish the upgrade first',
-        ),
 });
 
 export const storeRemoveOutdatedEndpoint = endpoint({

@@ -21,6 +21,7 @@ export const PROBLEM_PAGES: Readonly<Record<Problem['area'], string> & Partial<R
   sessionQueueLong: 'daily#find-and-disconnect-clients',
   sessionQueueFull: 'daily#find-and-disconnect-clients',
   slowLine: 'recovery#the-line-between-the-servers',
+  upgradeUnfinished: 'upgrade',
   oldBranch: 'xa',
   limitReached: 'limits',
   limitNear: 'limits',

@@ -33,9 +33,7 @@ export class Site {
 
   static async start(settings: readonly string[]): Promise<Site> {
     const sets = [...TIMEOUTS, 'store.checkRate=4 GiB', 'mqtt.connectionRateMax=0', ...settings];
-    const site = new Site(await listeningPair(['amqp', 'openwire', 'stomp'], sets));
-    expect(await site.api.post('/store-upgrade', { raiseFormat: true })).toMatchObject(DONE);
-    return site;
+    return new Site(await listeningPair(['amqp', 'openwire', 'stomp'], sets));
   }
 
   get standby(): ServerName {

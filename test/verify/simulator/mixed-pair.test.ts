@@ -138,7 +138,7 @@ describe('the step to the current format', () => {
     expect(await formats.takeStep()).toBe('release');
     pair.secondary.crash();
     await pair.waitForStates('STANDALONE/-');
-    expect(await formats.takeStep()).toBe('peer');
+    expect(await formats.takeStep()).toBe('sync');
     await install(pair, CURRENT_RELEASE);
     expect([formats.isCurrent, ...formatsOf(pair)]).toEqual([true, 8, 8]);
     for (const name of SERVERS) expect(pair.said(`${name}: The upgrade is complete`)).toBe(true);
@@ -153,7 +153,7 @@ describe('the step to the current format', () => {
     serverOf(pair, 'primary').pair.requestSwitchover('test');
     await pair.waitForStates('PASSIVE/ACTIVE');
     await pair.run(2_000);
-    expect(serverOf(pair, 'secondary').replication.formats.obstacle).toBe('hold');
+    for (const name of SERVERS) expect(serverOf(pair, name).replication.formats.obstacle).toBe('hold');
     await install(pair, PREVIOUS_RELEASE);
     expect([pair.states, ...formatsOf(pair)]).toEqual(['ACTIVE/PASSIVE', 7, 7]);
     await install(pair, CURRENT_RELEASE);
@@ -176,8 +176,8 @@ describe('the step to the current format', () => {
     expect(propose).toThrow('the last release does not know');
     pair.secondary.releaseSyncs();
     await pair.run(100);
-    expect(await step).toBe(null);
-    expect(formats.isCurrent).toBe(true);
+    expect([await step, formats.isCurrent]).toEqual([null, true]);
+    expect(pair.codes).toEqual(['primary: LS_STORE_UPGRADED']);
   });
 
   test('is completed despite the hold if it was interrupted', async () => {

@@ -24,7 +24,7 @@ export function formatsFollowRule({ pair, upgrade }: CheckerView): Checker {
     onCommit: (server, { seq }) => {
       const other = otherServer(server.me);
       const mayBeNew = seq > (lastOldSeq.get(server) ?? Infinity);
-      return mayBeNew && server.pair.upgradePeer?.isStandby === true && !hasRecorded(other)
+      return mayBeNew && server.pair.upgradePeer?.role === 'standby' && !hasRecorded(other)
         ? `entry ${seq} may have new operations, but the store of the ${other} does not say so`
         : whyEarly(server);
     },

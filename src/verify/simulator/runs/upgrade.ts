@@ -78,7 +78,7 @@ export class SimUpgrade {
   /** Call this after each step of a state machine. Once in a run, it may kill a server in the middle of the step. */
   onTransition(): void {
     const { active } = this.#pair;
-    if (!this.#killsAtStep || this.step === 'forbidden' || active?.pair.upgradePeer?.isStandby !== true)
+    if (!this.#killsAtStep || this.step === 'forbidden' || active?.pair.upgradePeer?.role !== 'standby')
       return;
     const { random } = this.#plan;
     this.#killsAtStep = false;
@@ -90,7 +90,7 @@ export class SimUpgrade {
   #command(): void {
     const formats = this.#pair.active?.replication.formats;
     if (formats?.isCurrent === true) return;
-    if (formats !== undefined && this.#pair.active?.pair.upgradePeer?.isStandby === true) {
+    if (formats !== undefined && this.#pair.active?.pair.upgradePeer?.role === 'standby') {
       this.#report('an operator commands the step');
       this.step = 'commanded';
       void formats.takeStep();

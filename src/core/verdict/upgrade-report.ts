@@ -1,0 +1,50 @@
+/** Describes an unfinished upgrade, for the list of problems and for `lockstep store upgrade`. Source: docs/operate/upgrade.md. */
+import { asSentence, LAST_RELEASE, NEEDS_CURRENT_FORMAT, type ServerName } from '../../base/index.ts';
+
+/** `release`: that server runs an earlier release. `sync`: the pair has no standby. `hold`: that server's profile holds the step. */
+export const UPGRADE_OBSTACLES = ['release', 'sync', 'hold'] as const;
+
+export type UpgradeReport = Readonly<{ waitsFor: (typeof UPGRADE_OBSTACLES)[number]; server: ServerName }>;
+
+export type UpgradeFact = Readonly<{ cause: 'upgradeUnfinished'; upgrade: UpgradeReport }>;
+
+export function upgradeObstacleText({
+  waitsFor,
+  server,
+}: UpgradeReport): Readonly<{ why: string; todo: string }> {
+  switch (waitsFor) {
+    case 'release':
+      return { why: `the ${server} still runs an earlier release`, todo: `upgrade the ${server}` };
+    case 'sync':
+      return {
+        why: 'the servers are not in sync',
+        todo: 'start both servers with this release, and wait until the pair is protected',
+      };
+    case 'hold':
+      return {
+        why: `the ${server} has store.keepCompatibleWith`,
+        todo: 'when you no longer need to go back, run lockstep store upgrade',
+      };
+  }
+}
+
+/** The text of `LS_STORE_UPGRADE`. */
+export function upgradeRefusalText(upgrade: UpgradeReport): string {
+  const { why, todo } = upgradeObstacleText(upgrade);
+  return `the stores keep their format, because ${why}. ${asSentence(todo)}`;
+}
+
+export function upgradeWording({ upgrade }: UpgradeFact) {
+  const { why, todo } = upgradeObstacleText(upgrade);
+  const missing = [
+    ...(upgrade.waitsFor === 'release'
+      ? [`the new defaults and fixes while the ${upgrade.server} is active`]
+      : []),
+    ...NEEDS_CURRENT_FORMAT,
+  ];
+  return {
+    subject: 'Upgrade',
+    text: `it is unfinished, because ${why}. The stores keep the format of ${LAST_RELEASE}, so the pair can still go back. Missing meanwhile: ${missing.join('; ') || 'nothing'}`,
+    todo,
+  };
+}
