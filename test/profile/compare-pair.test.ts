@@ -103,7 +103,8 @@ const hostsOf = async (changes: Changes) => {
     hosts.filter(({ where }) => where.startsWith(fileOf(server))).map(({ key }) => key);
   return { isForTwoMachines, primary: of('primary'), secondary: of('secondary') };
 };
-const OTHERS = ['gateway.host', 'listeners.mqtt.host', 'admin.host', 'web.host', 'lock.file'];
+const LISTENERS = ['mqtt', 'amqp', 'openwire', 'stomp'].map((name) => `listeners.${name}.host`);
+const OTHERS = ['gateway.host', ...LISTENERS, 'admin.host', 'web.host', 'lock.file'];
 
 test('after the first edit for two machines, every other host is named, although the profiles have errors', async () => {
   const all = ['peer.host', 'backchannel.host', ...OTHERS];
@@ -122,7 +123,7 @@ test.each([
     'mqtts: { enabled: true, host: 0.0.0.0',
     { gone: 'listeners.mqtt.host' },
   ],
-  ['amqp: { enabled: true', 'amqp: { enabled: yes', { added: 'listeners.amqp.host' }],
+  ['amqp: { enabled: true', 'amqp: { enabled: no', { gone: 'listeners.amqp.host' }],
   ['listeners:', 'listeners:\n  more: { a: { kind: amqp, port: 9 } }', { added: 'listeners.more.a.host' }],
   ['clientHost: ""', 'clientHost: localhost', { added: 'peer.clientHost' }],
   ['file: share/lock.lck', 'kind: witness\n  at: "[::1]:8303"', { gone: 'lock.file', added: 'lock.at' }],

@@ -93,7 +93,7 @@ function releasedSets(pair: (typeof RELEASED)[number], server: ServerName): stri
     `log.file=${home}/log/lockstep.log`,
     ...PORT_KEYS.flatMap((keys, n) => keys.map((key, side) => `${key}=${ports[side]?.[n]}`)),
     ...(kind === 'peer'
-      ? [`pair.name=${name}`]
+      ? [`pair.name=${name}`, ...['amqp', 'openwire', 'stomp'].map((one) => `listeners.${one}.enabled=true`)]
       : [
           `pair.name=${name}-enterprise`,
           'enterprise.secret=shipped-with-lockstep-change-me',

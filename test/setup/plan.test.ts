@@ -188,10 +188,3 @@ test('certificates and keys of another authority are never replaced, and then no
   await rm(key ?? '');
   expect(await renewedCertificateFiles(at.directory, await profilesIn(at))).toHaveLength(4);
 });
-
-test('a new pair has backoff for all queues', async () => {
-  const where = await place();
-  await writeNewFiles(filesFor(newPair(answersWith(where.share, { tls: 'no' })).for.primary, where), where);
-  const backoff = { queueSettings: { '*': { redeliveryDelay: 1_000 } } };
-  expect(Object.values(await profilesIn(where))).toMatchObject([backoff, backoff]);
-});

@@ -332,7 +332,7 @@ test('a server of an earlier release is named as what keeps a shared setting fro
   const asked = { changes: [change('mqtt.qosMax', '1')], hashes: await pair.hashes() };
   expect(await server.request('POST /profile', asked)).toMatchObject({
     code: 'LS_PROFILE_BOTH',
-    why: expect.stringMatching(/the secondary can't save mqtt\.qosMax: .* runs an older release/),
+    why: expect.stringMatching(/the secondary can't save mqtt\.qosMax: .* runs another release/),
   });
 });
 

@@ -8,7 +8,8 @@ test('every header and property survives a failover and a restart', async () => 
   const pair = await AmqpPair.start();
   const sent = { ...FULL, ttl: 3_600_000 };
   await pair.fill('q', sent);
-  const { delivery_annotations: _, ttl: _ttl, ...kept } = decoded(encoded(sent));
+  // The message of an anonymous sender has no user.
+  const { delivery_annotations: _, ttl: _ttl, user_id: _user, ...kept } = decoded(encoded(sent));
   const check = async (): Promise<void> => {
     const client = await pair.connect();
     await client.consume('q');
