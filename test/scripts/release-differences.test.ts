@@ -14,8 +14,8 @@ function releasesIn(file: string): { version: string; text: string }[] {
 }
 
 const changes = releasesIn('CHANGELOG.md');
-const { version, text: changelog } = changes[0];
-const checklist = releasesIn('docs/operate/upgrade.md').find((one) => one.version === version)?.text ?? '';
+const { text: changelog } = changes[0];
+const checklist = readFileSync(new URL('../../docs/operate/upgrade.md', import.meta.url), 'utf8');
 
 test('the release that judges is the one before the newest in the changelog', () => {
   expect(LAST_VERSION).toBe(changes[1]?.version);

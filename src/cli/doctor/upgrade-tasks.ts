@@ -88,4 +88,16 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     todo: 'Write `salvage list`, `browse`, `queue create`, `queue delete`, `queue remove --dead-letters` or `rule list --for`.',
     concerns: null,
   },
+  {
+    when: 'before',
+    condition: 'a monitor uses `--servers http://…`, or the proxy of an enterprise server has only plain HTTP',
+    todo: 'Leave out `http://` and add `--ca-file`, or let the proxy pass TLS through. Commands and servers now use only TLS.',
+    concerns: null,
+  },
+  {
+    when: 'after',
+    condition: 'a script opens the pair by removing all rules',
+    todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
+    concerns: null,
+  },
 ];
