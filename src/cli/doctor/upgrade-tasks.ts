@@ -90,7 +90,8 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
-    condition: 'a monitor uses `--servers http://…`, or the proxy of an enterprise server has only plain HTTP',
+    condition:
+      'a monitor uses `--servers http://…`, or the proxy of an enterprise server has only plain HTTP',
     todo: 'Leave out `http://` and add `--ca-file`, or let the proxy pass TLS through. Commands and servers now use only TLS.',
     concerns: null,
   },

@@ -12,6 +12,7 @@ import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts'
 import { StatusCollector } from '../../../src/server/monitoring/status-collector.ts';
 import { TakeoverTimer } from '../../../src/server/monitoring/takeover-timer.ts';
 import { defaultTiming, LOCK_KINDS, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { TestPair } from '../../support/memory/test-pair.ts';
 
 /** Starts a pair whose servers record their events as real ones do. */
@@ -49,8 +50,23 @@ async function watched(lock: LockKind) {
     runs.get(run)?.standing.onTransition();
   };
   const onLog = (line: LogLine): void => void lines.push(line);
+  // The simulated network may lose what was sent just before a close, such as the report of a clean stop.
+  const release: SimRelease = {
+    ...CURRENT_RELEASE,
+    channel: (inner) => ({
+      open: (events) => inner.open(events),
+      send: (frame) => inner.send(frame),
+      backlog: () => inner.backlog(),
+      drop: (why) => inner.drop(why),
+      close: () =>
+        pair.machines[inner.server].server?.pair.state === 'STOPPED'
+          ? new Promise<void>((resolve) => pair.clock.after(50, resolve)).then(() => inner.close())
+          : inner.close(),
+    }),
+  };
   const pair: TestPair = new TestPair({
     lock,
+    releases: { primary: release, secondary: release },
     events: { onLog, onTransition, onCommit: () => undefined, onExit: () => undefined },
   });
   const reaches = async (states: string): Promise<void> => {
@@ -68,7 +84,10 @@ async function watched(lock: LockKind) {
       causes,
     );
     expect(causesIn(events())).toEqual(causes);
-    expect(causesIn(events().filter(({ type }) => type !== 'takeover')), 'as from 0.3.0').toEqual(causes);
+    expect(
+      causesIn(events().filter(({ type }) => type !== 'takeover')),
+      'without the event takeover',
+    ).toEqual(causes);
     const counts = [...runs.values()].map(({ takeovers }) => takeovers.counts);
     const failovers = causes.filter((cause) => cause === 'failure').length;
     expect(counts.reduce((sum, { failover }) => sum + failover, 0)).toBe(failovers);
