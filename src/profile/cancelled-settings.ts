@@ -2,6 +2,7 @@
 import {
   isDeadLetterQueue,
   matchesPattern,
+  QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
   type QueueSettingKey,
   type QueueSettingValues,
@@ -69,11 +70,11 @@ function* byDelay(
       ([pattern, { redeliveryDelay }]) => redeliveryDelay !== undefined && matchesPattern(path[1], pattern),
     )
     .sort(([a], [b]) => b.length - a.length)[0]?.[1];
-  const delay = values.redeliveryDelay ?? inherited?.redeliveryDelay;
+  const delay = values.redeliveryDelay ?? inherited?.redeliveryDelay ?? QUEUE_DEFAULTS.redeliveryDelay;
   if (delay === 0)
     for (const key of NEED_DELAY.filter((one) => (values[one] ?? false) !== false))
       yield { path: [...path, key], wanted: 'a redeliveryDelay above 0, without which it has no effect' };
-  else if ((delay ?? 0) > (values.redeliveryDelayMax ?? Infinity))
+  else if (delay > (values.redeliveryDelayMax ?? Infinity))
     yield {
       path: [...path, 'redeliveryDelayMax'],
       wanted: 'at least redeliveryDelay, which applies in its place',

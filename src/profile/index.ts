@@ -6,7 +6,7 @@
 export { serviceStopMsMax } from '../features/services/options.ts';
 export { hostsMayOverlap, SHIPPED_SECRET } from './cross-key-rules.ts';
 export { isLivePath, isSection } from './key-tree.ts';
-export { enabledListeners, isSecured } from '../io/net/options.ts';
+export { enabledListeners } from '../io/net/options.ts';
 export { resourceConflicts } from './conflicts.ts';
 export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
 export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
