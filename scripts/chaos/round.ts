@@ -141,7 +141,7 @@ async function strike(stage: ChaosPair, step: Step): Promise<Omit<InjectedFault,
 }
 
 /** Resolves when the standby has stored everything that the active server has, and that has stopped writing. */
-async function quiet({ pair }: ChaosPair): Promise<void> {
+export async function quiet({ pair }: Pick<ChaosPair, 'pair'>): Promise<void> {
   let last = { seq: -1, at: 0 };
   const look = async (): Promise<true | null> => {
     const [one, other] = await Promise.all(BOTH.map((name) => pair.status(name)));

@@ -21,6 +21,8 @@ export type StoreContents = Readonly<{
   epochs: readonly EpochStart[];
   /** For each message (payload `publisher:number`), the epochs in which the journal has it. */
   published: ReadonlyMap<string, ReadonlySet<number>>;
+  /** The last entry that the stored state includes. */
+  checkpointSeq: number;
   digest: string;
 }>;
 
@@ -33,7 +35,7 @@ export async function readStore(root: string, inspect?: (broker: Broker) => void
     lastSeq: journal.end.last.seq,
     epochs: journal.end.epochs,
     published: publishedIn(journal.entries),
-    digest: await digestOf(join(root, current, 'state'), journal.entries, inspect),
+    ...(await readState(join(root, current, 'state'), journal.entries, inspect)),
   };
 }
 
@@ -64,12 +66,12 @@ function publishedIn(entries: readonly Entry[]): Map<string, Set<number>> {
   return published;
 }
 
-/** Returns the last stored state, with all later entries of the journal applied. */
-async function digestOf(
+/** The digest is that of the last stored state, with all later entries of the journal applied. */
+async function readState(
   path: string,
   entries: readonly Entry[],
   inspect?: (broker: Broker) => void,
-): Promise<string> {
+): Promise<Pick<StoreContents, 'checkpointSeq' | 'digest'>> {
   const state = await openLmdbState(path);
   try {
     const broker = new Broker();
@@ -78,7 +80,7 @@ async function digestOf(
       if (seq > state.appliedSeq && kind === 'batch') broker.apply(body, seq);
     const digest = broker.digest();
     inspect?.(broker);
-    return digest;
+    return { checkpointSeq: state.appliedSeq, digest };
   } finally {
     await state.close();
   }

@@ -7,7 +7,6 @@ import type { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts
 import { clientOf, messages, newClient, WILL } from '../../system/stores/contents.ts';
 import { pairOfStores } from '../../system/stores/open.ts';
 import { filesOfStore, type PairUnderTest } from '../processes/pair.ts';
-import { SEVENTH } from '../processes/releases.ts';
 import { FAILING_READS } from './read-errors.mjs';
 import { withEarlierLeaves } from './store-blocks.ts';
 
@@ -31,7 +30,7 @@ export class SamplePair {
 
   /** Adds many sessions to the stores of the latest format, which have the other kinds of data. */
   static async start(random: SimRandom): Promise<SamplePair> {
-    const pair = await pairOfStores(SEVENTH, ['store.checkRate=1 GiB']);
+    const pair = await pairOfStores('format-8', ['store.checkRate=1 GiB']);
     for (const name of SERVERS) {
       pair.hosts[name] = { ...pair.hosts[name], environment: FAILING_READS };
       for (const file of ['other.generation', 'other.generation.copy'])

@@ -7,66 +7,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { required } from '../../../src/base/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 
 const run = promisify(execFile);
 
-/** The first release, in which every format has number 1. */
-export const FIRST = '432f819';
-/** Journal and store have number 2: users whose passwords were hashed by Mosquitto. */
-export const SECOND = '781a3c7';
-/** Release 0.2.0, which uses the same formats. */
-export const RELEASE_0_2 = 'cecd219';
-/** Journal and store have number 3: declared queues. The first commit with queues in profiles. */
-export const THIRD = 'd32beca';
-/** Release 0.3.0, which uses the same formats, and has forwards and the witness. */
-export const RELEASE_0_3 = '3be50bc';
-/** Names the stores of format 4 with queues of operators, which a program without AMQP made. */
-export const FOURTH = 'format-4';
-/** Release 0.4.0. Journal and store have number 4: queues of operators, and AMQP. */
-export const RELEASE_0_4 = '5bef3e4';
-/** Names the stores of format 5, which the first program with that format made. */
-export const FIFTH = 'format-5';
-/** Release 0.5.0. Journal and store have number 5: backoff, groups of users, and forwards from queues. */
-export const RELEASE_0_5 = '85f27d5';
-/** Names the stores of format 6, which have delivery bounds. */
-export const SIXTH = 'format-6';
-/** Release 0.6.0. Journal and store have number 6: delivery bounds, grants, and selectors that convert text. */
-export const RELEASE_0_6 = '8152dfd';
-/** Release 0.7.0, which uses the same formats. */
-export const RELEASE_0_7 = '25abd09';
-/** Names the stores of format 7, which have XA branches. */
-export const SEVENTH = 'format-7';
-/** Release 0.8.0. Journal and store have number 7. */
-export const RELEASE_0_8 = '5e4ba37f';
-
-/** Each release with its commit, the oldest first. */
-export const RELEASES = [
-  ['0.1.0', FIRST],
-  ['0.2.0', RELEASE_0_2],
-  ['0.3.0', RELEASE_0_3],
-  ['0.4.0', RELEASE_0_4],
-  ['0.5.0', RELEASE_0_5],
-  ['0.6.0', RELEASE_0_6],
-  ['0.7.0', RELEASE_0_7],
-  ['0.8.0', RELEASE_0_8],
-] as const;
-export const [LAST_VERSION, LAST_RELEASE] = required(RELEASES.at(-1), 'a release');
-
-/** Returns the journal format that the commit knows. */
-export const journalOf = (commit: string): number =>
-  [
-    [FIRST],
-    [SECOND, RELEASE_0_2],
-    [THIRD, RELEASE_0_3],
-    [FOURTH, RELEASE_0_4],
-    [FIFTH, RELEASE_0_5],
-    [SIXTH, RELEASE_0_6, RELEASE_0_7],
-    [SEVENTH, RELEASE_0_8],
-  ].findIndex((commits) => commits.includes(commit)) + 1;
-
-export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
+/** The commit of the last release. */
+export const LAST_RELEASE = '5e4ba37f';
+export { LAST_RELEASE as LAST_VERSION } from '../../../src/base/index.ts';
 
 /**
  * Returns the program of the last release or a later commit, for `node`. Returns null if the commit is not in the

@@ -20,7 +20,7 @@ export const AMQP_GETS = { queue: ['urgent', 'usual', 'new'], subscription: ['ol
 /** Gives both servers a listener, and returns its ports. */
 export async function addListeners(
   pair: PairUnderTest,
-  listener: 'amqp' | 'stomp',
+  listener: 'amqp' | 'openwire' | 'stomp',
 ): Promise<Record<ServerName, number>> {
   const first = await freePorts(2);
   const ports = { primary: first, secondary: first + 1 };

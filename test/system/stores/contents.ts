@@ -1,10 +1,4 @@
-/**
- * The contents of the stores that each release has left for the tests of later ones, and how to create them.
- * A pair of that release has offline clients with queued messages. Then one server is killed, and the other
- * stopped.
- *
- *     npx tsx test/system/stores/make.ts 432f819
- */
+/** The contents of the archived stores, and how to create them. */
 import { pbkdf2Sync } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,7 +11,7 @@ import type { PairUnderTest } from '../../support/processes/pair.ts';
 export const WAITING = Array.from({ length: 25 }, (_, n) => `order ${n + 1}`);
 export const JOBS = Array.from({ length: 12 }, (_, n) => `job ${n + 1}`);
 export const USER = { username: 'plant', password: 'a password of the plant' };
-/** A user whose password was hashed by Mosquitto. The first release does not support this. */
+/** A user whose password was hashed by Mosquitto. */
 export const ADOPTED = { username: 'press', password: 'a password of the press' };
 export const RETAINED = {
   topic: 'state/press',
@@ -41,7 +35,7 @@ export const RULES = ['allow * both #', 'deny plant publish forbidden/#'] as con
 /** The smallest possible files for the journals. */
 export const SETTINGS = ['journal.segmentSize=1MiB', 'journal.retain=1MiB'];
 
-/** A declared queue. Journals with a format below 3 don't support this. */
+/** A declared queue. */
 export const QUEUE = {
   setting: 'queues={ prints: { from: [press/+/prints] } }',
   rule: 'allow * both $queue/#',
@@ -53,7 +47,7 @@ export const QUEUE = {
   refusedAddress: '$queue/DLQ.prints',
 } as const;
 
-/** A queue that an operator has created and purged. Journals with a format below 4 don't support this. */
+/** A queue that an operator has created and purged. */
 export const MANAGED = {
   name: 'labels',
   address: '$queue/labels',
@@ -62,14 +56,14 @@ export const MANAGED = {
   gets: ['label 1', 'label 2', 'label 3'],
 } as const;
 
-/** A forward whose destination was down, so its messages are still queued. Since release 0.3.0. */
+/** A forward whose destination was down, so its messages are still queued. */
 export const FORWARD = {
   setting: (port: number): string => `forwards={ office: { from: meter/#, to: "mqtt://127.0.0.1:${port}" } }`,
   topic: 'meter/7',
   gets: Array.from({ length: 15 }, (_, n) => `reading ${n + 1}`),
 } as const;
 
-/** A forward from a queue, whose destination was down too. Its setting follows that of `FORWARD`. Since release 0.5.0. */
+/** A forward from a queue, whose destination was down too. Its setting follows that of `FORWARD`. */
 export const QUEUE_FORWARD = {
   setting: (port: number): string =>
     `forwards.depot={ from: $queue/returns, to: "amqp://127.0.0.1:${port}" }`,
@@ -121,31 +115,22 @@ export const ABSENT = [
   { clientId: 'heir', filter: 'wills/#', qos: 1, gets: ['lamp is gone'] },
 ] as const;
 
-/**
- * Creates all contents. `name`: the active server. Resolves when everything is acknowledged. `journal`: the
- * journal format that the release knows.
- */
-export async function fill(pair: PairUnderTest, name: ServerName, journal: number): Promise<void> {
-  // The active server declares the queue once both stores use this format.
-  await pair.until('format 3', async () =>
-    journal < 3 || (await formatsOf(pair, name)).journal >= 3 ? true : null,
-  );
+/** `name`: the active server. Resolves when everything is acknowledged. */
+export async function fill(pair: PairUnderTest, name: ServerName): Promise<void> {
   const order = async (command: string, words: readonly string[], typed = ''): Promise<void> => {
     const { code, output } = await pair.run(command, name, words, typed);
     if (code !== 0) throw new Error(`${command}: ${output}`);
   };
   await order('user add', [USER.username, '--password-stdin'], `${USER.password}\n`);
   for (const rule of RULES) await order('rule add', rule.split(' '));
-  if (journal >= 2) {
-    const salt = Buffer.from('a salt of 12');
-    const hash = pbkdf2Sync(ADOPTED.password, salt, 101, 64, 'sha512');
-    const file = join(pair.home, 'access.yaml');
-    await writeFile(
-      file,
-      `users:\n  ${ADOPTED.username}: $7$101$${salt.toString('base64')}$${hash.toString('base64')}\n`,
-    );
-    await order('access add', [file]);
-  }
+  const salt = Buffer.from('a salt of 12');
+  const hash = pbkdf2Sync(ADOPTED.password, salt, 101, 64, 'sha512');
+  const file = join(pair.home, 'access.yaml');
+  await writeFile(
+    file,
+    `users:\n  ${ADOPTED.username}: $7$101$${salt.toString('base64')}$${hash.toString('base64')}\n`,
+  );
+  await order('access add', [file]);
   for (const { clientId, filter, qos } of ABSENT) {
     const client = await clientOf(pair, name, clientId);
     await client.subscribeAsync(filter, { qos });
@@ -154,27 +139,19 @@ export async function fill(pair: PairUnderTest, name: ServerName, journal: numbe
   const publisher = await clientOf(pair, name, 'publisher');
   for (const payload of WAITING) await publisher.publishAsync('orders/new', payload, { qos: 2 });
   for (const payload of JOBS) await publisher.publishAsync('jobs/new', payload, { qos: 1 });
-  if (journal >= 3) {
-    await order('rule add', QUEUE.rule.split(' '));
-    await fillQueue(publisher);
-  }
-  if (journal >= 4) {
-    await order('queue create --on', [MANAGED.name, '--failures-max', '2', '--yes']);
-    await publisher.publishAsync(MANAGED.address, 'a label that is purged', { qos: 1 });
-    await order('queue purge --on', [MANAGED.name, '--yes']);
-    for (const payload of MANAGED.gets) await publisher.publishAsync(MANAGED.address, payload, { qos: 1 });
-    await failOnce(pair, name);
-    // Gives the server time to notice the lost reader.
-    await order('queue list --on', []);
-  }
-  const forwards = (await pair.status(name))?.forwards?.length ?? 0;
-  if (forwards >= 2) {
-    await order('queue create --on', [QUEUE_FORWARD.name, '--yes']);
-    for (const payload of QUEUE_FORWARD.gets)
-      await publisher.publishAsync(QUEUE_FORWARD.address, payload, { qos: 1 });
-  }
-  if (forwards >= 1)
-    for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
+  await order('rule add', QUEUE.rule.split(' '));
+  await fillQueue(publisher);
+  await order('queue create --on', [MANAGED.name, '--failures-max', '2', '--yes']);
+  await publisher.publishAsync(MANAGED.address, 'a label that is purged', { qos: 1 });
+  await order('queue purge --on', [MANAGED.name, '--yes']);
+  for (const payload of MANAGED.gets) await publisher.publishAsync(MANAGED.address, payload, { qos: 1 });
+  await failOnce(pair, name);
+  // Gives the server time to notice the lost reader.
+  await order('queue list --on', []);
+  await order('queue create --on', [QUEUE_FORWARD.name, '--yes']);
+  for (const payload of QUEUE_FORWARD.gets)
+    await publisher.publishAsync(QUEUE_FORWARD.address, payload, { qos: 1 });
+  for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
   const { topic, payload, properties } = RETAINED;
   await publisher.publishAsync(topic, payload, { qos: 1, retain: true, properties });
   await publisher.endAsync();

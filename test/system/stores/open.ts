@@ -1,20 +1,74 @@
-/** Opens and reads the stores that a release has left. */
+/** Opens and reads archived stores. */
 import { execFileSync } from 'node:child_process';
-import { readdir, readFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { MqttClient } from 'mqtt';
+import { expect, onTestFinished } from 'vitest';
+import { unequalStores } from '../../../scripts/chaos/checkers/equal-stores.ts';
+import { quiet } from '../../../scripts/chaos/round.ts';
+import { readStore, type StoreContents } from '../../../scripts/chaos/stores.ts';
+import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.ts';
+import type { Broker } from '../../../src/core/broker/index.ts';
+import { CURRENT_FORMATS, type StoreFormats } from '../../../src/core/pair/index.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
 import { freshPair } from '../../support/processes/traffic.ts';
-import { messages, SETTINGS } from './contents.ts';
+import { archiveOf } from './archives.ts';
+import { formatsOf, messages, SETTINGS } from './contents.ts';
 
-/**
- * A pair with the stores of that release's servers. One server was killed. The other one took over and was
- * then stopped.
- */
-export async function pairOfStores(release: string, sets: readonly string[] = []): Promise<PairUnderTest> {
+function unpack(archive: string, home: string): void {
+  execFileSync('tar', ['-C', home, '-xzf', join(import.meta.dirname, `${archiveOf(archive).name}.tar.gz`)]);
+}
+
+/** A pair that has not been started. `archive`: a name or a release in archives.ts. */
+export async function pairOfStores(archive: string, sets: readonly string[] = []): Promise<PairUnderTest> {
   const pair = await freshPair([...SETTINGS, ...sets]);
-  execFileSync('tar', ['-C', pair.home, '-xzf', join(import.meta.dirname, `${release}.tar.gz`)]);
+  unpack(archive, pair.home);
   return pair;
+}
+
+/** Reads the killed server's store. It takes a copy, because opening a state migrates its files. */
+export async function readKilledStore(
+  archive: string,
+  inspect?: (broker: Broker) => void,
+): Promise<StoreContents> {
+  const home = await mkdtemp(join(tmpdir(), 'lockstep-archive-'));
+  onTestFinished(() => rm(home, { recursive: true }));
+  unpack(archive, home);
+  return readStore(join(home, 'haprofile1/primary/store'), inspect);
+}
+
+/** Starts this server alone and forces it to be active. Then the other one joins. */
+export async function startByForce(pair: PairUnderTest, name: ServerName): Promise<void> {
+  const other = otherServer(name);
+  await pair.start(name).line(/does not serve/);
+  const forced = await pair.run('force-active', name, ['--why', 'a test'], `${other} is off\n`);
+  expect(forced, forced.output).toMatchObject({ code: 0 });
+  pair.start(other);
+  expect(await pair.waitUntilProtected()).toMatchObject({ active: name });
+}
+
+/** Waits until both stores use these formats. */
+export async function expectFormats(
+  pair: PairUnderTest,
+  formats: StoreFormats = CURRENT_FORMATS,
+): Promise<void> {
+  await expect
+    .poll(() => Promise.all(SERVERS.map((name) => formatsOf(pair, name))))
+    .toEqual([formats, formats]);
+}
+
+/** Kills both servers when they have the same entries, and compares their journals and states. `inspect` gets each state. */
+export async function expectEqualStores(
+  pair: PairUnderTest,
+  inspect?: (broker: Broker) => void,
+): Promise<void> {
+  await quiet({ pair });
+  // Both at once, so that neither takes over.
+  for (const name of SERVERS) pair.server(name).kill('SIGKILL');
+  await pair.end();
+  const primary = await readStore(pair.storePath('primary'), inspect);
+  expect(unequalStores(primary, await readStore(pair.storePath('secondary'), inspect))).toEqual([]);
 }
 
 /** Subscribes and returns the payloads of the first `count` messages. */

@@ -10,7 +10,6 @@ const LOGIN = { userName: USER.username, password: USER.password };
 const [PREPARED, DECIDED, COMMITTED, JOINED] = ['prepared', 'decided', 'committed', 'joined'].map(xidOf);
 
 export async function fillXa(pair: PairUnderTest, active: ServerName, port: number): Promise<void> {
-  await pair.client(active).post('/store-upgrade', { raiseFormat: true });
   const [client, other] = [await XaClient.real(port, LOGIN), await XaClient.real(port, LOGIN)];
   await client.prepare(COMMITTED, {
     sends: [
