@@ -67,7 +67,7 @@ const SLOWEST = [
   '/test/long/',
   ...[
     'packages',
-    'versions',
+    'upgrade',
     'generated-programs',
     'standby-readiness',
     'services',

@@ -21,6 +21,7 @@ import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import type { ChaosPair } from './chaos-pair.ts';
 import { StompScript } from './stomp-script.ts';
 
+type Stage = Pick<ChaosPair, 'pair' | 'jmsPorts'>;
 export type JmsCounts = Readonly<Record<'accepted' | 'commits' | 'receipts', number>>;
 
 /** With shorter pauses, the consumers would fall behind. */
@@ -30,14 +31,14 @@ const DRAIN_MS = 90_000;
 
 export class JmsLoad {
   readonly violations: string[] = [];
-  readonly #stage: ChaosPair;
+  readonly #stage: Stage;
   readonly #log: JmsLog;
   readonly #checkers: readonly Checker[];
   readonly #programs: readonly (JmsProgram | JmsProgram<OpenWireConnection>)[];
   readonly #stomp: StompScript;
   #isFinishing = false;
 
-  constructor(stage: ChaosPair, seed: number) {
+  constructor(stage: Stage, seed: number) {
     this.#stage = stage;
     this.#log = new JmsLog({
       note: () => undefined,
@@ -68,6 +69,11 @@ export class JmsLoad {
   get counts(): JmsCounts {
     const { 'messages accepted': accepted = 0, commits = 0 } = this.#log.counts();
     return { accepted, commits, receipts: this.#stomp.receipts };
+  }
+
+  /** True if all AMQP and OpenWire programs are connected. */
+  get isConnected(): boolean {
+    return this.#programs.every(({ connection }) => connection.isOpen);
   }
 
   /** Waits for one more commit, and then until the programs have consumed everything. */
@@ -113,7 +119,7 @@ export class JmsLoad {
   }
 }
 
-const portOf = ({ pair, jmsPorts }: ChaosPair, name: ServerName): JmsDeps['ports'][ServerName] => ({
+const portOf = ({ pair, jmsPorts }: Stage, name: ServerName): JmsDeps['ports'][ServerName] => ({
   connect({ data, closed }, protocol) {
     const socket = connect({
       host: pair.hosts[name].host,

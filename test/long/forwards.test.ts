@@ -1,6 +1,6 @@
 /**
  * Forwards from a real pair to real systems, at full length.
- * test/system/versions.test.ts has a pair with the last release.
+ * test/system/upgrade.test.ts has a pair with the last release.
  *
  * @module-tag long
  */
