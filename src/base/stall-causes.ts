@@ -1,4 +1,4 @@
-/** The reasons why a queue may not be moving, as the API, events and metrics name them. Earlier releases fail at a cause that they don't know. */
+/** The reasons why a queue may not be moving, as the API, events and metrics name them. The last release fails at a cause that it does not know. */
 
 export const STALL_CAUSES = [
   'noConsumer',

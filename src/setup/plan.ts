@@ -32,7 +32,7 @@ const pairSeedSchema = z.strictObject({
     ...byJmsProtocol(() => z.string().regex(/^yes$/).optional()),
   }),
   secret: z.string(),
-  /** Added to each default port. Absent if it is 0, so that earlier releases can read the file too. */
+  /** Added to each default port. Absent if it is 0. */
   portOffset: z.number().int().min(0).max(PORT_OFFSET_MAX).optional(),
   /** Null if clients don't use TLS. `own`: this server's certificate. */
   tls: z.strictObject({ authority: z.string(), own: issued }).nullable(),

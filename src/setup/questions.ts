@@ -32,7 +32,7 @@ export const FLAGS = [
 ] as const;
 export type Flag = (typeof FLAGS)[number];
 
-/** Their answers are absent unless they are used, so that earlier releases can read the file for the other machine. */
+/** Their answers are absent unless they are used. */
 export const OPTIONAL_FLAGS = [
   'witness',
   'floating',

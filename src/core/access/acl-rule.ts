@@ -46,7 +46,6 @@ export function ruleIssue({ effect, who, isGroup, action, filter, clientId }: Ru
     return `the client ID pattern is empty or has more than ${LIMITS.rulePatternBytes} bytes`;
   if (clientId !== null && hasControlCharacters(clientId))
     return 'the client ID pattern has control characters';
-  // An earlier release finds no queue for such a pattern. That is safe only if the rule allows.
   if (effect === 'deny' && isActiveMqFamily(filter))
     return `as in ActiveMQ, a rule with ${prefixOf(filter)} can only allow. To deny queues, write for example ${FAMILY_PREFIX}HR.*`;
   if (filter.startsWith(ACTIVEMQ_ADMIN_PREFIX) && action !== 'both')
@@ -100,7 +99,7 @@ export const ruleArguments = ({
   ...(clientId === null ? [] : ['--client-id', clientId]),
 ];
 
-/** Release 0.4.0 would misread these rules, so they need that feature. */
+/** The last release refuses these rules while its store has an old format. */
 export const needsGroupRules = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
 
 export const isRuleOfUser = ({ who, isGroup }: Rule, name: string): boolean => !isGroup && who === name;

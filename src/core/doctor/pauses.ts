@@ -42,7 +42,7 @@ export function toleratedPauses(timing: Timeouts, lock: LockKind): Record<PauseK
   };
 }
 
-/** Reads the pauses that the other server has sent; null if its release sends none. */
+/** Reads the pauses that the other server has sent; null if they can't be read. */
 export function parsePauses(value: unknown): Pauses | null {
   const { watchedMs, longestMs } = Object(value) as Partial<Pauses>; // Checked below.
   if (typeof watchedMs !== 'number' || longestMs === undefined) return null;

@@ -3,7 +3,7 @@
  * share. Messages for operators say share or witness, depending on what their pair uses. Source: PROTOCOL.md §1.
  */
 
-/** `path`: the lock file, or the address of the witness. `kind`: absent in older releases, which have a share. */
+/** `path`: the lock file, or the address of the witness. `kind`: a share if absent. */
 export type LockLocation = Readonly<{ kind?: 'share' | 'witness'; path: string }>;
 
 export type LockLabels = Readonly<{

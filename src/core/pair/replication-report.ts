@@ -20,7 +20,7 @@ export type SyncReport = Readonly<{
   percent: number;
   megabytesPerSecond: number;
   entriesToGo: number;
-  /** An estimate. Like the next fields, absent if the active server runs an older release. */
+  /** An estimate. Like the next fields, absent in the standby's own report. */
   bytesToGo?: number;
   /** The rate at which clients add to the journal. */
   incomingMegabytesPerSecond?: number;

@@ -18,7 +18,7 @@ export type NeedsReport = Readonly<{
 
 /**
  * `afterMs`: how long the active must be missing it while the passive has it. `isOptional`: a passive that does not
- * report it, such as an earlier release, is no worse off for that. `isUrgent`: neither
+ * report it is no worse off for that. `isUrgent`: neither
  * an operator's switchover nor a recent automatic one is a reason to stay.
  */
 type YieldReason = Readonly<{ need: Need; afterMs: number; isOptional?: true; isUrgent?: true }>;
@@ -51,7 +51,7 @@ const lacks = (report: NeedsReport, need: string): boolean => report.lacks.some(
 
 function has(report: NeedsReport, need: Need): boolean {
   if (need === 'integrity') return isGoodCopy(report.lacks, report.has);
-  // An earlier release does not report its addresses, and counts as able to set them.
+  // A server that has not checked its addresses counts as able to set them.
   return need === 'addresses' ? !lacks(report, need) : report.has.includes(need);
 }
 

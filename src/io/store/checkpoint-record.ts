@@ -1,6 +1,6 @@
 /**
- * The two entries that each transaction writes before all keys of the state. There is no third one, because 0.6.0
- * counts the entries. Source: PROTOCOL.md §1 (state), §2 Repair.
+ * The two entries that each transaction writes before all keys of the state.
+ * Source: PROTOCOL.md §1 (state), §2 Repair.
  *
  *     0     u64 appliedSeq
  *     0 0   the checkpoint record: u32 CRC-32 of key and rest, appliedSeq again, u64 the transaction that wrote it, the

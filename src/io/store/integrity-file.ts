@@ -1,4 +1,4 @@
-/** `integrity.json` has the result of the last check of a store. Earlier releases ignore it. Source: PROTOCOL.md §2 Repair. */
+/** `integrity.json` has the result of the last check of a store. Source: PROTOCOL.md §2 Repair. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';

@@ -9,7 +9,7 @@ import { reserveDurably, UncachedReader, writeFileDurably } from '../platform/in
 /** Texts by path. */
 export type FileTexts = Readonly<Record<string, string>>;
 
-/** The second copy of a file, for a start that finds the first one damaged. Earlier releases ignore it. */
+/** The second copy of a file, for a start that finds the first one damaged. */
 export const copyOf = (path: string): string => `${path}.copy`;
 
 export const withCopy = (path: string, text: string): FileTexts => ({ [path]: text, [copyOf(path)]: text });

@@ -1,7 +1,7 @@
 /**
  * The destinations of JMS clients, as a protocol uses them: queues, subscriptions and temporary queues, with their
  * consumers, sends and transactions. `runtime/queues` implements this. It checks no access rules. Use it only while this
- * server is active and the pair has format 4. Callbacks that wait for a commit are not called if the server stops being
+ * server is active. Callbacks that wait for a commit are not called if the server stops being
  * active first.
  */
 import type { VirtualTopics } from '../../base/index.ts';

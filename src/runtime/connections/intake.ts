@@ -1,6 +1,6 @@
 /**
  * The intake: stores the messages that forwards bring into this pair, in order and without pushing others out of a queue.
- * `runtime/queues/forward-intake.ts` implements this. Use it only while this server is active and the pair has format 4.
+ * `runtime/queues/forward-intake.ts` implements this. Use it only while this server is active.
  */
 import type { MessageContent, Sender, SubmitOutcome } from '../../core/broker/index.ts';
 

@@ -106,7 +106,7 @@ const withDefault = <O extends AnyOption>(option: O) => {
   return rest;
 };
 
-/** Both servers compare this section with its defaults, so a further key would differ from earlier releases. */
+/** Both servers compare this section with its defaults, so a further key would differ from the last release. */
 const autoQueueLimits = {
   messagesMax: withDefault(QUEUE_SETTINGS.messagesMax),
   sizeMax: withDefault(QUEUE_SETTINGS.sizeMax),

@@ -30,10 +30,7 @@ export const applyEndpoint = endpoint({
       .describe(
         'From an earlier response: applies the changes that it has shown. Without it, nothing is changed.',
       ),
-    isAlone: z
-      .boolean()
-      .optional()
-      .describe('Changes only this server if the other one is not responding or has an older release.'),
+    isAlone: z.boolean().optional().describe('Changes only this server if the other one is not responding.'),
     overwrites: z
       .boolean()
       .optional()

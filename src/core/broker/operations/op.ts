@@ -135,7 +135,7 @@ export type Op = Readonly<
   | { type: 'dropWill'; clientId: string }
   /** Changes users or rules. */
   | { type: 'access'; change: AccessOp }
-  /** Adds a user whose password was hashed by another broker. The first release can't read this operation. */
+  /** Adds a user whose password was hashed by another broker. */
   | { type: 'adopt'; change: AccessOp }
   /** Starts a queue, or changes its settings and keeps its messages. Its origin is `profile` from now on. */
   | ({ type: 'declareQueue' } & DeclaredQueue)

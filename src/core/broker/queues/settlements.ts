@@ -276,7 +276,6 @@ export class Settlements {
     source.countFailure(number);
     const { declared } = this.#group;
     if (declared !== null) {
-      // Only a pair that uses format 5 has backoff.
       const delayMs = isFinal
         ? undefined
         : backoffMs(this.#group.policy, source.failuresOf(number), ownAttempts);

@@ -62,10 +62,7 @@ export class ServiceHandover {
     this.#current = null;
   }
 
-  /**
-   * Asks the active server to stop its services. If it has no services, or its release does not know them, the
-   * result is empty.
-   */
+  /** Asks the active server to stop its services. If it has none, the result is empty. */
   async stopPeerServices(): Promise<readonly string[]> {
     const { rpc, services } = this.#deps;
     const response = await rpc.request(SUBJECT, true, serviceStopMsMax(services()) + RESPONSE_MS);
