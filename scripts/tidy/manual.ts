@@ -32,21 +32,25 @@ export function errorCodes({ sources, read }: Project): Finding[] {
 }
 
 const ABOUT_RELEASES = ['docs/operate/upgrade.md', 'docs/internals/formats.md'];
+/** It has the value of `store.keepCompatibleWith`. */
+const OPTIONS_PAGE = 'docs/reference/options.md';
 
 /** The manual describes the present release, which is the first one in the changelog. */
 export function earlierReleases({ root, read }: Project): Finding[] {
   const earlier: readonly string[] = (read('CHANGELOG.md')?.match(/(?<=^## )[\d.]+/gm) ?? []).slice(1);
   const pages = filesBelow(join(root, 'docs'), '.md').map((file) => relative(root, file));
-  return ['README.md', ...pages.filter((page) => !ABOUT_RELEASES.includes(page))].flatMap((file) => {
-    const page = read(file) ?? '';
-    return [...page.matchAll(/\d+(?:\.\d+)+/g)]
-      .filter(([number]) => earlier.includes(number))
-      .map(({ 0: number, index }) => ({
-        file,
-        line: lineOf(page, index),
-        text: `names release ${number}; say that in ${ABOUT_RELEASES.join(' or ')}, and link to it`,
-      }));
-  });
+  return ['README.md', ...pages.filter((page) => ![...ABOUT_RELEASES, OPTIONS_PAGE].includes(page))].flatMap(
+    (file) => {
+      const page = read(file) ?? '';
+      return [...page.matchAll(/\d+(?:\.\d+)+/g)]
+        .filter(([number]) => earlier.includes(number))
+        .map(({ 0: number, index }) => ({
+          file,
+          line: lineOf(page, index),
+          text: `names release ${number}; say that in ${ABOUT_RELEASES.join(' or ')}, and link to it`,
+        }));
+    },
+  );
 }
 
 /** Checks the generated parts of the manual. */

@@ -101,4 +101,13 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,
   },
+  {
+    when: 'after',
+    condition: 'Java listeners read a queue with `prefetchMax`',
+    todo: 'Restart them once. Until then, they can still freeze.',
+    concerns: ({ profile }) =>
+      [profile.queues, profile.queueSettings]
+        .flatMap((one) => Object.values(one))
+        .some(({ prefetchMax = 0 }) => prefetchMax > 0),
+  },
 ];
