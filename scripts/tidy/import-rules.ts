@@ -14,7 +14,7 @@ type Area = Readonly<{
 const NONE = {};
 
 const AREAS: Readonly<Record<string, Area>> = {
-  base: { may: [], packages: { buffer: ['utf8-check'] } },
+  base: { may: [], packages: { buffer: ['utf8-check'], '@exodus/bytes': ['decode-text'] } },
   'core/pair': {
     may: ['base'],
     packages: { xstate: ['machine', 'machine-setup', 'step', 'transition-table'], zlib: ['record'] },

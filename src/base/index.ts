@@ -28,6 +28,7 @@ export {
 export { IntMap } from './int-map.ts';
 export {
   findSuspiciousCharacter,
+  findUndecodedCharacter,
   placeholderIn,
   normaliseInput,
   findDecomposedCharacter,

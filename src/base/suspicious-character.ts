@@ -23,28 +23,32 @@ const NAMES: Readonly<Record<number, string>> = {
   0x202f: 'a narrow no-break space',
   0x3000: 'an ideographic space',
   0xfeff: 'a byte-order mark',
-  0xfffd: 'a replacement character',
 };
 
 /** All invisible characters except spaces, tabs and line ends. */
-const INVISIBLE = /(?![ \t\r\n\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\u115f\u1160\u3164\ufffd]/gu;
+const INVISIBLE = /(?![ \t\r\n\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\u115f\u1160\u3164]/gu;
 /** Joiners outside the scripts and emoji that need them. */
 const STRAY_JOINER = /(?<=^|[\u0000-\u007f])[\u200c\u200d]|[\u200c\u200d](?=$|[\u0000-\u007f])/gu;
 
-/** Returns the first character that is invisible or was saved in another encoding; null if there is none. */
+/** Returns the first sign that `decodeText` has not got the text that was saved; null if there is none. */
+export function findUndecodedCharacter(text: string): SuspiciousCharacter | null {
+  const at = text.search(/[\0\ufffd]/);
+  if (at < 0) return null;
+  const name =
+    text[at] === '\0'
+      ? 'a null character, as in UTF-16 without a byte-order mark'
+      : 'bytes that are not UTF-8';
+  return { at, name, remedy: 'save it as UTF-8', escape: null };
+}
+
+/** Returns a character that was saved in another encoding, or else the first invisible one; null if there is none. */
 export function findSuspiciousCharacter(text: string): SuspiciousCharacter | null {
+  const undecoded = findUndecodedCharacter(text);
+  if (undecoded !== null) return undecoded;
   const positions = [INVISIBLE, STRAY_JOINER].map((kind) => text.search(kind)).filter((at) => at >= 0);
   if (positions.length === 0) return null;
   const at = Math.min(...positions);
   const code = text.codePointAt(at) ?? 0;
-  const byte = code - 0xdc00;
-  if (byte >= 0x80 && byte <= 0xff)
-    return {
-      at,
-      name: `the byte 0x${hex(byte, 2)}, which is not UTF-8`,
-      remedy: 'save it as UTF-8',
-      escape: null,
-    };
   const name = `${NAMES[code] ?? 'an invisible character'} (U+${hex(code, 4)})`;
   return { at, name, remedy: 'remove it', escape: escaped(code) };
 }

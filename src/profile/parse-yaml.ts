@@ -16,7 +16,7 @@ import {
   type Document,
   type YAMLMap,
 } from 'yaml';
-import { findSuspiciousCharacter, required } from '../base/index.ts';
+import { findSuspiciousCharacter, findUndecodedCharacter, required } from '../base/index.ts';
 import { aliasTargets, excessiveAlias } from './yaml-aliases.ts';
 import { yamlIssue, type YamlIssue } from './yaml-errors.ts';
 
@@ -56,6 +56,8 @@ function parseStrictly(text: string, example: string): Yaml {
   const document = required(first, 'the document of a YAML text');
   const read = { text, document, counter, tree: null, duplicates: [] };
   if (tokens === null) return { ...read, broken: { at: 0, why: 'the lists are nested too deeply' } };
+  const undecoded = undecodedValue(text, document);
+  if (undecoded !== null) return { ...read, broken: undecoded };
   const error =
     document.errors[0] ?? (second && ({ code: 'MULTIPLE_DOCS', pos: second.range, message: '' } as const));
   // Later errors are usually consequences of the first.
@@ -72,6 +74,20 @@ function parseStrictly(text: string, example: string): Yaml {
   } catch {
     return { ...read, broken: { at: 0, why: "its aliases (`*`) or merge keys (`<<`) can't be resolved" } };
   }
+}
+
+/** Finds a key or a value that was saved in another encoding. A comment may have any bytes. */
+function undecodedValue(text: string, document: Document.Parsed): YamlIssue | null {
+  if (findUndecodedCharacter(text) === null) return null;
+  const found: YamlIssue[] = [];
+  visit(document, {
+    Scalar: (_, { range }) => {
+      const [from = 0, end = 0] = range ?? [];
+      const odd = findUndecodedCharacter(text.slice(from, end));
+      if (odd !== null) found.push({ at: from + odd.at, why: `the file has ${odd.name}; ${odd.remedy}` });
+    },
+  });
+  return found[0] ?? null;
 }
 
 const DEPTH_MAX = 200;

@@ -48,8 +48,8 @@ export function patchText(original: string, patch: Patch): string {
 function inStyleOf(original: string, text: string): string {
   if (isJson(original) && !isJson(text))
     return `${JSON.stringify(parseYaml(text, '').tree, null, /\n([ \t]+)"/.exec(original)?.[1])}\n`;
-  const unicode = /[^\p{ASCII}\p{Cs}]/gu;
-  if (!/\p{Cs}/u.test(original) || original.search(unicode) >= 0) return text;
+  const unicode = /[^\p{ASCII}\ufffd]/gu;
+  if (!original.includes('\ufffd') || original.search(unicode) >= 0) return text;
   return text.replace(unicode, (one) => `\\U${(one.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`);
 }
 

@@ -1,5 +1,4 @@
 /** Text in all the forms that people type and programs save. Source: Unicode 15, YAML 1.2.2 §5.2. */
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   parseQuantity,
@@ -26,19 +25,16 @@ test.each([
   expect(typedTextIssue(text)).toBe(fault);
 });
 
-test('bytes that are no UTF-8 are kept apart from all text', () => {
-  const text = decodeText(Buffer.from('ok ü\nM\xfcller\n', 'latin1'));
-  expect(text).toBe('ok \udcfc\nM\udcfcller\n');
-  expect(decodeText(Buffer.from('ok ü\n'))).toBe('ok ü\n');
-  expect(typedTextIssue(text)).toBe('found the byte 0xFC, which is not UTF-8: save it as UTF-8');
+test.each([
+  [Buffer.from('a\u200b M\xfcller', 'latin1'), 'bytes that are not UTF-8'],
+  [Buffer.from([0xff, 0xfe, 0x61]), 'bytes that are not UTF-8'],
+  [Buffer.from('ab', 'utf16le'), 'a null character, as in UTF-16 without a byte-order mark'],
+])('%o is refused for %s', (bytes, name) => {
+  expect(typedTextIssue(decodeText(bytes))).toBe(`found ${name}: save it as UTF-8`);
 });
 
-test('an empty file, one letter and half a character are texts', () => {
-  expect(
-    [Buffer.alloc(0), Buffer.from('a'), Buffer.from('\ufeff'), Buffer.from([0xff, 0xfe, 0x61])].map(
-      decodeText,
-    ),
-  ).toEqual(['', 'a', '', '']);
+test('an empty file, one letter and a mark alone are texts', () => {
+  expect([Buffer.alloc(0), Buffer.from('ü'), Buffer.from('\ufeff')].map(decodeText)).toEqual(['', 'ü', '']);
 });
 
 test('an amount may mean two numbers, one or none', () => {
@@ -57,9 +53,4 @@ test('yes and no have a few forms each, and nothing else is either', () => {
   expect(['yes', 'Y', 'TRUE', ' on ', '1', '“yes”'].map(parseYesNo)).not.toContain(false);
   expect(['no', 'N', 'False', 'off', '0'].map(parseYesNo)).toEqual([false, false, false, false, false]);
   expect(['maybe', '', '2'].map(parseYesNo)).toEqual([null, null, null]);
-});
-
-test('a file of the first release, whatever it was, is read as before', () => {
-  const file = new URL('../../profiles/haprofile1/primary/peer.yaml', import.meta.url);
-  expect(decodeText(readFileSync(file))).toBe(readFileSync(file, 'utf8'));
 });

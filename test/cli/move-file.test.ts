@@ -55,7 +55,7 @@ test('all errors of a file are listed, without a password', async () => {
 test('a value in Latin-1 is refused, and a comment is not', async () => {
   const text = '# café\nactivemq: { url: tcp://a:1, password: café }\nlockstep: { url: tcp://b:1 }\n';
   await expect(readMoveFile(await fileWith(Buffer.from(text, 'latin1')))).rejects.toThrow(
-    /yaml: activemq\.password is not UTF-8/,
+    /not UTF-8; save it as UTF-8/,
   );
 });
 

@@ -43,7 +43,7 @@ test.each<readonly [string, string, Changes, string]>([
     'q: { y: { n: 2 }, z: {} }\n',
   ],
   ['JSON', '{"a":1,"q":{}}\n', { a: '2', q: { x: {} } }, '{"a":2,"q":{"x":{}}}\n'],
-  ['Latin-1', '# K\udcfcche\na: 1\n', { a: quoted('ü') }, '# K\udcfcche\na: "\\U000000fc"\n'],
+  ['Latin-1', '# K\ufffdche\na: 1\n', { a: quoted('ü') }, '# K\ufffdche\na: "\\U000000fc"\n'],
   [
     'a list with comments',
     'f: # all\n  - a # A\n  # B\n  - "b"\n  - c # C\n  # end\nx: 1\n',

@@ -67,9 +67,7 @@ const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 test.each([
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${GOOD}`)],
   ['UTF-16 as Windows writes it', Buffer.from(`\ufeff${GOOD}`, 'utf16le')],
-  ['UTF-16 without a mark', Buffer.from(GOOD, 'utf16le')],
   ['UTF-16, biggest byte first', utf16be(`\ufeff${GOOD}`)],
-  ['the same without a mark', utf16be(GOOD)],
   ['line ends of Windows', Buffer.from(GOOD.replaceAll('\n', '\r\n'))],
   ['line ends of old Macs', Buffer.from(GOOD.replaceAll('\n', '\r'))],
   [
@@ -86,9 +84,15 @@ test('another encoding is no matter in a comment; in a value its line is named, 
   const plain = GOOD.replace('name: Werk Süd', 'name: Werk').replace('Brücke', 'bridge');
   expect((await load(latin1(plain))).pair.name).toBe('Werk');
   expect(await faultsOf(latin1(GOOD))).toEqual([
-    '4:15 pair.name: found the byte 0xFC, which is not UTF-8, expected text: save it as UTF-8',
-    '12:16 lock.file: found the byte 0xFC, which is not UTF-8, expected a path: save it as UTF-8',
+    '4:15 invalid YAML: the file has bytes that are not UTF-8; save it as UTF-8',
   ]);
+  for (const line of ['queues: { Büro: {} }', 'queues: { a: { from: [Büro] } }'])
+    expect(await faultsOf(latin1(`${plain}${line}\n`))).toEqual([expect.stringContaining('not UTF-8')]);
+});
+
+test('UTF-16 without a byte-order mark is refused with that cause', async () => {
+  for (const bytes of [Buffer.from(GOOD, 'utf16le'), utf16be(GOOD)])
+    expect(await faultsOf(bytes)).toEqual([expect.stringContaining('UTF-16 without a byte-order mark')]);
 });
 
 test.each([
@@ -237,20 +241,11 @@ test.each([
 });
 
 test.each([
-  [
-    'repositories: { r: { path: /opt/a, ignore: [Büro] } }',
-    /ignore: found the byte 0xFC, .*save it as UTF-8/,
-  ],
   ['repositories: { r: { path: /opt/a, ignore: [a\u00a0b] } }', /ignore: found a no-break space/],
   ['services: { s: { command: [/x, “b”] } }', /command: found the typographic quote “/],
-  ['triggers: { t: { script: /x, when: { why: Tür } } }', /when\.why: found the byte 0xFC/],
   ['triggers: { t: { script: /x, when: { why: a\u00a0b } } }', /when\.why: found a no-break space/],
 ])('lists and conditions are judged as texts are, and %s is a warning', async (line, wanted) => {
-  const isLatin1 = line.includes('ü');
-  const text = Buffer.from(
-    `${isLatin1 ? GOOD.replaceAll('ü', 'u') : GOOD}${line}\n`,
-    isLatin1 ? 'latin1' : 'utf8',
-  );
+  const text = `${GOOD}${line}\n`;
   expect(await warningsOf(text)).toEqual([expect.stringMatching(wanted)]);
 });
 

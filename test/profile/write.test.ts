@@ -154,12 +154,11 @@ test.each([
   ['UTF-8 with a mark', (text: string) => Buffer.from(MARK + text)],
   ['UTF-16 as Windows writes it', (text: string) => Buffer.from(MARK + text, 'utf16le')],
   ['UTF-16, biggest byte first', (text: string) => Buffer.from(MARK + text, 'utf16le').swap16()],
-  ['UTF-16 without a mark', (text: string) => Buffer.from(text, 'utf16le')],
   ['line ends of old Macs', (text: string) => Buffer.from(text.replaceAll('\n', '\r'))],
   ['line ends of Windows', (text: string) => Buffer.from(text.replaceAll('\n', '\r\n'))],
   ['another encoding in a comment', (text: string) => Buffer.from(text, 'latin1')],
 ])('%s: the file keeps its encoding', (_, encoded) => {
-  const text = '# Größe\nmqtt:\n  qosMax: 1\n';
+  const text = '# Größe\nmqtt:\n  qosMax: 1 # für alle # Geräte\n';
   const bytes = encoded(text);
   expect(encodeTextLike(bytes, one(decodeText(bytes), 'mqtt.qosMax', '2'))).toEqual(
     encoded(text.replace('1', '2')),
@@ -169,6 +168,8 @@ test.each([
 test('a file whose encoding would not survive is not written', () => {
   const half = Buffer.concat([Buffer.from(`${MARK}a: 1\n`, 'utf16le'), Buffer.from([0x20])]);
   expect(encodeTextLike(half, 'a: 2\n')).toBe(null);
+  const alike = Buffer.from('a: 1 # Bär\nb: 1 # Bör\n', 'latin1');
+  expect(encodeTextLike(alike, decodeText(alike))).toBe(null);
 });
 
 test('a profile in JSON stays JSON', () => {

@@ -5,9 +5,7 @@ import { errorText } from '../../base/index.ts';
 import { parseYaml, readTextFile } from '../../profile/index.ts';
 import { MoveError, moveErrors } from './errors.ts';
 
-const text = z
-  .string('must be text. Put a number in quotes')
-  .regex(/^\P{Cs}*$/u, 'is not UTF-8. Save the file as UTF-8');
+const text = z.string('must be text. Put a number in quotes');
 const URL_FORM = 'must be an OpenWire URL, such as tcp://a:61616 or failover:(ssl://a:61617,ssl://b:61617)';
 
 const side = z.strictObject(

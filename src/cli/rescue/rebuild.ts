@@ -6,6 +6,7 @@ import {
   addInstanceToHints,
   dateText,
   decodeText,
+  encodeTextLike,
   errorCode,
   errorText,
   otherServer,
@@ -118,7 +119,7 @@ function contentOf(
   );
   if (changes.length === 0) return bytes;
   const text = applyChanges(path, decodeText(bytes), changes);
-  if (typeof text === 'string') return Buffer.from(text);
+  if (typeof text === 'string') return Buffer.from(encodeTextLike(bytes, text) ?? text);
   throw new InvalidProfileError([text]);
 }
 

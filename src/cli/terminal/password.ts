@@ -1,7 +1,7 @@
 /** Reads a password from a terminal or a pipe. The command line would show it to every user of the machine. */
 import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { decodeText } from '../../base/index.ts';
+import { decodeText, findUndecodedCharacter } from '../../base/index.ts';
 import { passwordIssue } from '../../io/passwords/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -32,8 +32,12 @@ export async function promptPassword(name: string): Promise<string> {
 export const readPipedPassword = async (): Promise<string> =>
   decodeLine(await readPipedInput(INPUT_BYTES_MAX));
 
-/** Decodes the line that was piped, in any encoding that a shell or an editor may use. */
-const decodeLine = (input: Uint8Array): string => decodeText(input).replace(/\r?\n$/, '');
+function decodeLine(input: Uint8Array): string {
+  const line = decodeText(input).replace(/\r?\n$/, '');
+  const odd = findUndecodedCharacter(line);
+  if (odd !== null) throw passwordError(`found ${odd.name}: ${odd.remedy}`);
+  return line;
+}
 
 export const decodePassword = (input: Uint8Array): string => checked(decodeLine(input));
 

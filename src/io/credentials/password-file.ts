@@ -1,5 +1,5 @@
 /** Reads a password or token from the first line of a file, whatever program saved it. */
-import { findSuspiciousCharacter, decodeText, whyUnreadable } from '../../base/index.ts';
+import { findUndecodedCharacter, decodeText, whyUnreadable } from '../../base/index.ts';
 import { readFile, stat } from '../side-process/index.ts';
 
 /**
@@ -11,10 +11,10 @@ export async function readPasswordFile(file: string): Promise<string> {
   if (why !== null) throw new Error(`${file} can't be read: ${why}`);
   const text = decodeText(await readFile(file)).trimEnd();
   if (text === '') throw new Error(`${file} is empty. It must contain the password`);
+  // Odd characters that can be typed may belong to the password.
+  const odd = findUndecodedCharacter(text);
+  if (odd !== null) throw new Error(`${file} has ${odd.name}: ${odd.remedy}`);
   if (/[\r\n]/.test(text)) throw new Error(`${file} has several lines. It must contain only the password`);
-  const odd = findSuspiciousCharacter(text);
-  // Odd characters that can be typed may belong to the password. Bytes that are not UTF-8 can't be sent.
-  if (odd !== null && odd.escape === null) throw new Error(`${file} has ${odd.name}: ${odd.remedy}`);
   return text;
 }
 

@@ -38,7 +38,7 @@ export const plainQueue = (name: string, filters: readonly string[] = []): Decla
 });
 
 /**
- * Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for
+ * Returns the text as the journal stores it. Otherwise half a surrogate pair would make a queue look changed for
  * ever.
  */
 const asStored = (text: string): string => Buffer.from(text).toString();

@@ -21,7 +21,7 @@ export async function readBytes(file: string): Promise<Buffer> {
 export function javaText(bytes: Buffer): string {
   const declared = /^<\?xml[^>]*encoding\s*=\s*["']([\w-]+)/.exec(bytes.toString('latin1', 0, 200))?.[1];
   if (declared !== undefined && !/^utf/i.test(declared)) return new TextDecoder(declared).decode(bytes);
-  return encodingOf(bytes) !== 'utf8' || isUtf8(bytes) ? decodeText(bytes) : bytes.toString('latin1');
+  return encodingOf(bytes) !== 'utf-8' || isUtf8(bytes) ? decodeText(bytes) : bytes.toString('latin1');
 }
 
 export type Property = Readonly<{ value: string; where: string; isAscii: boolean }>;

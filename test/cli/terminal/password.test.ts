@@ -19,7 +19,7 @@ test.each([
 });
 
 test.each([
-  ['Latin-1', Buffer.from('M\xfcll\n', 'latin1'), 'found the byte 0xFC, which is not UTF-8'],
+  ['Latin-1', Buffer.from('M\xfcll\n', 'latin1'), 'found bytes that are not UTF-8'],
   ['a web page', Buffer.from('geheim\u200b\n'), 'found a zero-width space (U+200B)'],
   ['a word processor', Buffer.from('“geheim”\n'), 'found the typographic quote “'],
   ['a file name of a Mac', Buffer.from('Mu\u0308ll\n'), 'which only looks like ü'],

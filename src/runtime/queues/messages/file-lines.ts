@@ -1,8 +1,6 @@
-/** Splits a file that arrives in pieces into lines: UTF-8 or UTF-16, with or without a byte-order mark, with any line ends. */
+/** Splits a file that arrives in pieces into lines: UTF-8, or UTF-16 with a byte-order mark, with any line ends. */
 import { bytesText, encodingOf, isUtf8 } from '../../../base/index.ts';
 import { LineError } from '../../../core/translation/index.ts';
-
-const DECODERS = { utf8: null, utf16le: 'utf-16le', utf16be: 'utf-16be' } as const;
 
 export class FileLines {
   /** That of the line that is being read, from 1. */
@@ -42,8 +40,8 @@ export class FileLines {
     if (this.#start !== null) {
       this.#start = bytes.length < 2 && !isLast ? bytes : null;
       if (this.#start !== null) return Buffer.alloc(0);
-      const name = DECODERS[encodingOf(bytes)];
-      this.#decoder = name && new TextDecoder(name);
+      const name = encodingOf(bytes);
+      this.#decoder = name === 'utf-8' ? null : new TextDecoder(name);
     }
     return this.#decoder === null ? bytes : Buffer.from(this.#decoder.decode(bytes, { stream: !isLast }));
   }
