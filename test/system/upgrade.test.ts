@@ -7,7 +7,7 @@ import { watch } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { SERVERS, type ServerName } from '../../src/base/index.ts';
 import { CURRENT_FORMATS, LAST_RELEASE_FORMATS } from '../../src/core/pair/index.ts';
 import { LAST_VERSION } from '../support/processes/releases.ts';
 import { formatsOf } from './stores/contents.ts';
@@ -26,22 +26,22 @@ for (const old of SERVERS)
       await stage.addListeners();
       stage.install(old, 'last');
       await pair.startBoth();
-      await stage.startLoad();
+      // Before the load starts, because its dead letters would be a problem too.
       for (const _ of SERVERS) {
-        const { active } = await pair.waitUntilProtected();
+        const { active, passive } = await pair.waitUntilProtected();
+        const infos = async () =>
+          (await pair.client(active).get('/problems')).info?.flatMap(({ causes }) => causes);
+        if (active !== old) await expect.poll(infos).toContain('upgradeUnfinished');
         for (const name of SERVERS) {
           const refused = await stage.runAsCurrent('store upgrade --on', name, ['--yes']);
           expect(refused).toEqual({ code: 5, output: expect.stringContaining(`Upgrade the ${old}`) });
           const health = `http://127.0.0.1:${pair.ports[name].admin}/health/problems`;
           await expect.poll(async () => (await fetch(health)).status).toBe(200);
         }
-        if (active !== old) {
-          const infos = async () =>
-            (await pair.client(active).get('/problems')).info?.flatMap(({ causes }) => causes);
-          await expect.poll(infos).toContain('upgradeUnfinished');
-        }
-        await stage.switchTo(otherServer(active));
+        await stage.switchTo(passive);
       }
+      await stage.startLoad();
+      for (const _ of SERVERS) await stage.switchTo((await pair.waitUntilProtected()).passive);
       for (const _ of SERVERS) await stage.kill((await pair.waitUntilProtected()).active);
       await expectFormats(pair, LAST_RELEASE_FORMATS);
       await stage.expectNothingLost();
@@ -101,7 +101,6 @@ for (const format of [1, 7])
         const killed = killAtStep(stage, first, victims);
         pair.start(second);
         await killed;
-        console.log('AT STEP', atStep, await formatsOf(pair, first), await formatsOf(pair, second));
         expect(await formatsOf(pair, first)).toEqual(CURRENT_FORMATS);
         // The other server continues alone, whichever format its store has reached.
         if (victims.length === 1) await stage.expectProgress();

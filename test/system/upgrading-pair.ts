@@ -133,7 +133,6 @@ export class UpgradingPair {
     await this.pair.waitUntilProtected();
     await Promise.all([mqtt.expectNothingLost(), jms.finish()]);
     await expectEqualStores(this.pair, (broker) => jms.checkStored(broker));
-    console.log('COUNTS', mqtt.acked, jms.counts);
     expect(jms.violations).toEqual([]);
   }
 }
