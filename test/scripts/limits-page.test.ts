@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LIMITS } from '../../src/base/index.ts';
+import { isRetiredKey, LIMITS } from '../../src/base/index.ts';
 import { profileKeys, projectDirectory } from '../../src/profile/index.ts';
 
 test('the page of limits says how many of each thing a profile and a pair may have', async () => {
@@ -14,7 +14,7 @@ test('the page of limits says how many of each thing a profile and a pair may ha
     ]),
   );
   const named = profileKeys().flatMap(({ key, option }) =>
-    option.kind === 'named' ? [[key, option.countMax] as const] : [],
+    option.kind === 'named' && !isRetiredKey(key) ? [[key, option.countMax] as const] : [],
   );
   expect(named.length).toBeGreaterThan(4);
   const { familiesPerUser, groupsPerUser, memberships, users, rules } = LIMITS;
