@@ -205,8 +205,8 @@ test.each<[string, (file: string) => Promise<void>]>([
 test('a number of formats that has changed is not taken for that of a later release (Repair)', async () => {
   const path = await freshDirectory();
   const file = join(await usedStore(path), 'version.json');
-  await writeFile(file, (await readFile(file, 'utf8')).replace('"store": 1', '"store": 9'));
-  expect((await opened(path)).uses).toEqual({ journal: 1, store: 1 });
+  await writeFile(file, (await readFile(file, 'utf8')).replace('"store": 7', '"store": 9'));
+  expect((await opened(path)).uses).toEqual({ journal: 7, store: 7 });
 });
 
 test.each([

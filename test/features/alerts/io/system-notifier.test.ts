@@ -212,7 +212,7 @@ test('a password in another encoding is not sent: the file is named, with the ca
   expect(await new SystemNotifier({ ...MAIL, user: 'x', passwordFile }).send(mail())).toMatchObject({
     kind: 'failed',
     why: expect.stringContaining(
-      `${passwordFile} has the byte 0xFC, which is not UTF-8: save it as UTF-8`,
+      `${passwordFile} has bytes that are not UTF-8: save it as UTF-8`,
     ) as string,
   });
 });
