@@ -112,6 +112,17 @@ export class DiskSpaceMonitor {
     return !this.isShort && this.#left - TIMES_WRITTEN * pendingBytes < this.#reserve;
   }
 
+  /** Returns false if entries of this size don't fit even into the reserve, after the store has freed what it can. */
+  async fits(bytes: number): Promise<boolean> {
+    const fitsNow = async (): Promise<boolean> => {
+      await this.#check();
+      return Math.min(this.#left / TIMES_WRITTEN, this.#disk?.free ?? Infinity) >= bytes;
+    };
+    if (await fitsNow()) return true;
+    await this.#deps.freeSpace();
+    return fitsNow();
+  }
+
   #check(): Promise<void> {
     this.#timer?.();
     this.#checking ??= this.#runCheck().finally(() => {

@@ -51,6 +51,8 @@ export type FollowerDeps = Readonly<{
   needsRepair: () => boolean;
   /** Resolves when the disk can take more entries; null if it can now. */
   waitForCapacity: () => Promise<void> | null;
+  /** As in `LowDiskPolicy`. */
+  checkFit: (bytes: number) => Promise<boolean> | null;
 }>;
 
 /** Maximum number of chunks in one transaction, which blocks everything else while it inserts their keys and values. */
@@ -360,7 +362,7 @@ export class Follower {
 
   /** Appends everything received since the last sync, in one write. */
   async #append(): Promise<void> {
-    const { replica, send, waitForCapacity } = this.#deps;
+    const { replica, send, waitForCapacity, checkFit } = this.#deps;
     // Nothing is reported as durable until there is space, so the active server waits.
     const waiting = waitForCapacity();
     if (waiting !== null) {
@@ -373,6 +375,12 @@ export class Follower {
     const [first] = parts;
     if (first === undefined) return;
     const bytes = parts.length === 1 ? first : Buffer.concat(parts);
+    const fit = checkFit(bytes.length);
+    if (fit !== null) {
+      if (!(await fit))
+        throw new Error('the disk of the store has no space for further entries. Free some space there');
+      if (this.#isStopped) return;
+    }
     const entries = this.#checked(bytes);
     // Blocking is fine here: this server has no clients, and its peer is waiting for this answer. If the disk
     // hangs, the server freezes, and the peer notices that it is not responding.

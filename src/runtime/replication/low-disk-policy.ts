@@ -129,6 +129,14 @@ export class LowDiskPolicy {
     if (left > 0) await new Promise<void>((resolve) => clock.after(left, resolve));
   }
 
+  /**
+   * For the follower. The active server does not hold back publishers for a server that is catching up, so that can get more
+   * than fits. Returns null if there is plenty of space.
+   */
+  checkFit(bytes: number): Promise<boolean> | null {
+    return this.#monitor.isShort || this.#monitor.mayBeFull(bytes) ? this.#monitor.fits(bytes) : null;
+  }
+
   #evaluatePeer(): void {
     const { clock, dropPeer } = this.#deps;
     if (!this.isPeerAloneShort) {

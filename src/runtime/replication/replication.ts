@@ -357,6 +357,7 @@ export class Replication {
           needsRepair: () =>
             needsRepair(replica.integrity, this.attempts.mayRepair, hooks.peerLacks?.() ?? []),
           waitForCapacity: () => this.#followerCapacity(),
+          checkFit: (bytes) => this.#lowDisk?.checkFit(bytes) ?? null,
           adopt: (next, keep) => this.replaceStore(next, keep),
         },
         session,

@@ -84,3 +84,16 @@ test('a server that starts on a disk without room for publishers serves those wh
   expect(publisher.acknowledged.has(unanswered)).toBe(false);
   expect(pair.ended).toEqual([]);
 });
+
+test('a returning standby whose disk is too small for what it has missed waits for space, and does not stop', async () => {
+  const pair = await TestPair.startProtected({ journal: { segmentSize: 64_000, retain: 100_000_000 } });
+  const publisher = await pair.client().connect();
+  pair.secondary.crash();
+  for (let n = 0; n < 200; n += 1) await publisher.hasAck(publisher.retain(PAYLOAD, `t/${n}`), LONG_MS);
+  pair.secondary.disk.limitSpace(SIM_DISK_SPACE.reserveBytes + 60_000);
+  pair.secondary.start();
+  await pair.run(LONG_MS);
+  expect([pair.ended, pair.inSync, pair.said('no space for further entries')]).toEqual([[], 'primary', true]);
+  pair.secondary.disk.restoreSpace();
+  await pair.waitForStates('ACTIVE/PASSIVE');
+});

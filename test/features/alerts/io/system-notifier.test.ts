@@ -211,9 +211,7 @@ test('a password in another encoding is not sent: the file is named, with the ca
   writeFileSync(passwordFile, Buffer.from('gr\xfcn\n', 'latin1'));
   expect(await new SystemNotifier({ ...MAIL, user: 'x', passwordFile }).send(mail())).toMatchObject({
     kind: 'failed',
-    why: expect.stringContaining(
-      `${passwordFile} has bytes that are not UTF-8: save it as UTF-8`,
-    ) as string,
+    why: expect.stringContaining(`${passwordFile} has bytes that are not UTF-8: save it as UTF-8`) as string,
   });
 });
 
