@@ -72,7 +72,7 @@ export {
   isSelected,
   stepsToSelect,
 } from './operations/selector-fields.ts';
-export { CLAIM_SUFFIX, GeneratedHeaders } from './operations/generated-headers.ts';
+export { CLAIM_SUFFIX, FORCED_CLAIM_SUFFIX, GeneratedHeaders } from './operations/generated-headers.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {
   NEVER_EXPIRES,

@@ -3,7 +3,7 @@
  * time. It makes no decisions. Source: PROTOCOL.md §2, §3.
  */
 import { unreachable } from '../../base/index.ts';
-import { CLAIM_SUFFIX } from '../../core/broker/index.ts';
+import { CLAIM_SUFFIX, FORCED_CLAIM_SUFFIX } from '../../core/broker/index.ts';
 import {
   claimId,
   firstStep,
@@ -331,7 +331,7 @@ export class PairDriver extends PairView {
     await replication.quiesceForClaim();
     if (requestId !== this.#requestIds.rest) return;
     const ids = {
-      claimId: claimId(random.id() + CLAIM_SUFFIX),
+      claimId: claimId(random.id() + (this.context.force === null ? CLAIM_SUFFIX : FORCED_CLAIM_SUFFIX)),
       pairId: pairId(random.id()),
       lockId: lockId(random.id()),
     };

@@ -7,6 +7,8 @@ import { NO_OP_ID, type OpId } from './message.ts';
 
 /** Ends the ID of each claim since release 0.5.0. Messages of other claims keep the IDs that consumers may have seen. */
 export const CLAIM_SUFFIX = 'm';
+/** Ends the ID of a claim by `force-active`, since release 0.9.0. Forwards give its messages longer IDs. */
+export const FORCED_CLAIM_SUFFIX = `x${CLAIM_SUFFIX}`;
 const CLAIM_DIGITS = 16;
 
 /** A server sets both functions. Without them, the headers depend on nothing but the message. */

@@ -7,7 +7,14 @@
  * history, which may not be so after a restore, after `force-active`, or in a clone of the pair. The forward then sends
  * all that is queued, and warns of duplicates.
  */
-import type { Broker, Message, MessageQueue, Op, QueuedMessage } from '../../../core/broker/index.ts';
+import {
+  FORCED_CLAIM_SUFFIX,
+  type Broker,
+  type Message,
+  type MessageQueue,
+  type Op,
+  type QueuedMessage,
+} from '../../../core/broker/index.ts';
 import { comparePositions, parsePosition, positionText, type ForwardPosition } from '../core/index.ts';
 
 /** Number and size of the messages in one operation. */
@@ -63,10 +70,9 @@ export class ForwardMarks {
    * use the same positions for other messages, so the claim of `force-active` is part of their IDs.
    */
   idOf(message: Message): string {
-    const { positionOf, epochs } = this.#deps;
-    const position = positionOf(message);
-    const text = positionText(position);
-    return position.epoch === epochs().forced ? `${text}/${this.#claimAt(position.seq)}` : text;
+    const position = this.#deps.positionOf(message);
+    const [text, claim] = [positionText(position), this.#claimAt(position.seq)];
+    return claim.endsWith(FORCED_CLAIM_SUFFIX) ? `${text}/${claim}` : text;
   }
 
   /** Settles the messages that the other pair has. Calls `done` after a commit, so only on an active server. */

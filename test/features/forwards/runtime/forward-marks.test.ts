@@ -15,7 +15,7 @@ const CONTENT = {
 const messageAt = (index: number): Message => new Message({ seq: 5, index }, CONTENT);
 
 /** A pair with 1,500 queued messages, whose second claim has begun with the entry `claimedAt`. */
-function sender(appliedSeq: number, claimedAt = Infinity, forced = 0) {
+function sender(appliedSeq: number, claimedAt = Infinity, forced = 0, second = 'second') {
   const warnings = { count: 0 };
   const queue = new MemoryQueue();
   for (let n = 0; n < 1_500; n += 1) queue.add(messageAt(n), { qos: 1, isRetained: false, ids: [] });
@@ -27,7 +27,7 @@ function sender(appliedSeq: number, claimedAt = Infinity, forced = 0) {
     readsQueue: false,
     epochs: () => ({ current: 2, forced }),
     onUnverified: () => void (warnings.count += 1),
-    claimAt: (seq) => (seq < claimedAt ? 'first' : 'second'),
+    claimAt: (seq) => (seq < claimedAt ? 'first' : second),
     positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
     propose: (op, done) => {
       if (op.type === 'settle') for (const number of op.numbers) queue.remove(number);
@@ -77,8 +77,8 @@ test.each([
 });
 
 test('two restores of one backup give other IDs to their new messages, and the same to those of the backup', () => {
-  const ids = (forced: number) =>
-    [5, 6].map((claimedAt) => sender(20, claimedAt, forced).marks.idOf(messageAt(0)));
-  expect(ids(1)).toEqual(['1.5.0/second', '1.5.0/first']);
-  expect(ids(2)).toEqual(['1.5.0', '1.5.0']);
+  const idOf = (claimedAt: number, claim: string) => sender(20, claimedAt, 1, claim).marks.idOf(messageAt(0));
+  expect([idOf(5, 'axm'), idOf(5, 'bxm'), idOf(6, 'axm')]).toEqual(['1.5.0/axm', '1.5.0/bxm', '1.5.0']);
+  // The last release has forced this claim, and may have sent the message.
+  expect(idOf(5, 'am')).toBe('1.5.0');
 });
