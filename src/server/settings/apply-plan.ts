@@ -12,6 +12,8 @@ export type KeyState = Readonly<{
   history: KeyHistory;
   /** Also true if only a value that may differ between the servers was edited. */
   isEdited: boolean;
+  /** The file leaves the key out, and this release has changed its default. */
+  hasNewDefault?: boolean;
   origin?: Origin | undefined;
   /** The values in the file. Absent for a secret that the other server does not need. */
   leaves?: readonly Leaf[] | undefined;
@@ -165,6 +167,10 @@ function stepFor(
  */
 function isNewer(one: KeyState, other: KeyState): boolean {
   const [own, theirs] = [one.history.agreed, other.history.agreed];
+  // An upgrade is no edit, so a value that an operator has written stays.
+  const isUpgraded = (state: KeyState): boolean =>
+    state.hasNewDefault === true && state.history.chosen !== state.applied;
+  if (isUpgraded(one) || isUpgraded(other)) return isUpgraded(other);
   const isOtherUnchanged = (theirs.at(-1) ?? other.applied) === other.applied;
   const isReturn = theirs.includes(one.applied) && one.history.chosen !== one.applied;
   return isOtherUnchanged && own.includes(other.applied) && !isReturn;

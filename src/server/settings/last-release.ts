@@ -15,7 +15,7 @@ import {
   type ProfileSnapshot,
 } from '../../profile/index.ts';
 
-const NEW_DEFAULTS = [
+export const NEW_DEFAULTS = [
   'store.whenSlow',
   'durableSubscriptions.whenFull',
   'access.jmsxUserId',

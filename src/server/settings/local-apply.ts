@@ -3,6 +3,7 @@ import { errorText, type Clock } from '../../base/index.ts';
 import type { ConnectionTestResult } from '../../features/forwards/ports.ts';
 import { withTimeout } from '../../ports/index.ts';
 import {
+  valueAt,
   allChanges,
   digestOf,
   isSecret,
@@ -18,7 +19,7 @@ import type { ApplyDraft } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { ApplySteps, ApplyTicket, CheckedPart } from './apply-pair.ts';
 import { sharedKeys, type ApplyPart, type Inspection, type KeyState } from './apply-plan.ts';
-import { LEVEL_KEY } from './last-release.ts';
+import { LEVEL_KEY, NEW_DEFAULTS } from './last-release.ts';
 import { plannedSockets } from './listen-check.ts';
 import type { ProfileFile } from './profile-file.ts';
 import type { ProfileCall } from './profile-thread.ts';
@@ -112,6 +113,7 @@ export class LocalApply {
           applied: isHidden ? '' : digestOf(key, leavesOf(applied, key)),
           history,
           isEdited: settingChanges(key, applied, snapshot).length > 0,
+          hasNewDefault: NEW_DEFAULTS.includes(key.key) && valueAt(snapshot.written, key.path) === undefined,
           origin: origins[key.key],
           leaves: isHidden ? undefined : leaves,
         },

@@ -62,6 +62,14 @@ test('the other server gets the shared keys and keeps its comments, and the copi
   expect(await pair.apply('secondary')).toMatchObject({ changes: [] });
 });
 
+test('a value that one profile has written wins over the new default of the other', async () => {
+  const pair = await ApplyHarness.start((server) => (server === 'primary' ? 'admin: { previews: show }\n' : ''));
+  for (const server of SERVERS)
+    expect(await pair.plan(server)).toMatchObject({
+      changes: [{ key: 'admin.previews', after: 'show', on: ['secondary'] }],
+    });
+});
+
 test('patterns reach the other server, with the defaults that override them', async () => {
   const pair = await ApplyHarness.start(
     (server) => `queues:\n  q: { ${server === 'primary' ? 'whenFull: refuse' : 'failuresMax: 20'} }\n`,
