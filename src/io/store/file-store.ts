@@ -126,7 +126,7 @@ export class FileStore implements Store {
     const version = { program, uses: LAST_RELEASE_FORMATS };
     const files = new SmallFiles();
     await files.save(versionFiles(deps.directory, version));
-    await files.save(identityFiles(deps.directory, identity));
+    await files.save(identityFiles(deps.directory, identity, version.uses));
     return new FileStore(deps, { identity, version, integrity: UNCHECKED, files }, journal, state);
   }
 
@@ -178,7 +178,7 @@ export class FileStore implements Store {
         const text = journalErrors.LS_JOURNAL_DAMAGED(file, offset, why);
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
-        await files.save(identityFiles(directory, identity));
+        await files.save(identityFiles(directory, identity, version.uses));
         const aside = await setJournalAside(directory, text);
         log.write({
           level: 'error',
@@ -205,7 +205,7 @@ export class FileStore implements Store {
 
   async saveIdentity(identity: StoreIdentity): Promise<void> {
     assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
-    await this.#files.save(identityFiles(this.directory, identity));
+    await this.#files.save(identityFiles(this.directory, identity, this.uses));
     this.#identity = identity;
     // Reserves space for the next identity while there is some. If there is none, the next claim finds out
     // before it starts.
@@ -300,6 +300,7 @@ export class FileStore implements Store {
     assert(covers(uses, this.uses), 'a store never stops using a format');
     const version = { ...this.#version, uses };
     await this.#files.save(versionFiles(this.directory, version));
+    await this.#files.save(identityFiles(this.directory, this.#identity, uses));
     this.#version = version;
   }
 
@@ -324,7 +325,7 @@ async function openSmallFiles(
   const known = await readIntegrity(directory);
   const found = [damageOfCurrent, previous.damage, damage].filter((why) => why !== null).map(outsideState);
   const files = new SmallFiles();
-  files.expect({ ...currentFile(directory), ...identityFiles(directory, identity) });
+  files.expect({ ...currentFile(directory), ...identityFiles(directory, identity, version.uses) });
   const repair = async (): Promise<void> => {
     await files.repair();
     // This comes last, because it says that the copy of the identity is up to date.

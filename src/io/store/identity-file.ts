@@ -8,8 +8,17 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { SERVERS } from '../../base/index.ts';
-import { claimId, epoch, lockId, pairId, seq, storeId, version } from '../../core/pair/index.ts';
-import { withoutGuard } from '../../migrations/files/index.ts';
+import {
+  claimId,
+  epoch,
+  lockId,
+  pairId,
+  seq,
+  storeId,
+  version,
+  type StoreFormats,
+} from '../../core/pair/index.ts';
+import { withGuard, withoutGuard } from '../../migrations/files/index.ts';
 import type { StoreIdentity } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
 import { StoreError, storeErrors } from './errors.ts';
@@ -47,8 +56,8 @@ export const identityPathIn = (directory: string): string => join(directory, 'id
 const checksumOf = (identity: unknown): string =>
   crc32(JSON.stringify(identity)).toString(16).padStart(8, '0');
 
-export function identityFiles(directory: string, identity: StoreIdentity): FileTexts {
-  const checksum = checksumOf(identity);
+export function identityFiles(directory: string, identity: StoreIdentity, uses: StoreFormats): FileTexts {
+  const checksum = withGuard(checksumOf(identity), uses);
   return withCopy(identityPathIn(directory), `${JSON.stringify({ identity, checksum }, null, 2)}\n`);
 }
 

@@ -1,2 +1,2 @@
-export { UNVERSIONED_STORE, withoutGuard } from './small-files.ts';
+export { UNVERSIONED_STORE, withGuard, withoutGuard } from './small-files.ts';
 export { discardUnsynced, type Unsynced } from './unsynced-state.ts';

@@ -263,6 +263,11 @@ test('space that is reserved for a claim never overwrites an identity that is be
     }
 });
 
+test('the checksum of the identity keeps the first release out of a store that it cannot read', async () => {
+  const file = join(await usedStore(await freshDirectory()), 'identity.json');
+  expect(await readFile(file, 'utf8')).toContain('"checksum": "needs a later release than 0.1.0, ');
+});
+
 test('a founding that was interrupted is done again', async () => {
   const path = await freshDirectory();
   const store = await rootAt(path).open();
