@@ -168,7 +168,11 @@ class ServerProcess {
         incarnation: this.#incarnation,
         answers: () => this.#rpc.subjects,
         plugins: [forwards],
-        holdsUpgrade: () => this.#running.current.store.keepCompatibleWith !== 'none',
+        // The step can't be undone, so the key also counts if it is only in the file.
+        holdsUpgrade: () =>
+          [this.#running.current, this.#context?.settings.next()].some(
+            (one) => one !== undefined && one.store.keepCompatibleWith !== 'none',
+          ),
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },

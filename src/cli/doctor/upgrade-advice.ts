@@ -17,6 +17,14 @@ export async function upgradeAdvice(profile: Profile, options: TargetOptions): P
   return [
     ...(stage === 'upgrading' ? taskAdvice({ profile, retired }) : []),
     ...(stage === 'current' ? retired.map(({ text }) => advice(`${text}.`, '')) : []),
+    ...(stage === 'current' && profile.store.keepCompatibleWith !== 'none'
+      ? [
+          advice(
+            'store.keepCompatibleWith has no effect, because the store has the new format.',
+            'Delete the key.',
+          ),
+        ]
+      : []),
     ...topicNameAdvice(profile),
   ];
 }

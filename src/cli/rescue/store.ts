@@ -148,7 +148,7 @@ async function upgrade(flags: Flags): Promise<void> {
   const isHeld = active.upgrade?.waitsFor === 'hold';
   if (isHeld)
     await requireConfirmation(
-      `The pair can then no longer go back to release ${LAST_RELEASE}.`,
+      `This moves both stores to the new format, which release ${LAST_RELEASE} can't open.`,
       'the new format',
       { flag: '--yes', isConfirmed: flags.yes },
     );

@@ -42,9 +42,13 @@ export function upgradeWording({ upgrade }: UpgradeFact) {
       : []),
     ...NEEDS_CURRENT_FORMAT,
   ];
+  const outlook =
+    upgrade.waitsFor === 'sync'
+      ? 'The stores move to the new format once they are, unless a profile has store.keepCompatibleWith'
+      : `The stores keep the format of ${LAST_RELEASE}, so the pair can still go back`;
   return {
     subject: 'Upgrade',
-    text: `it is unfinished, because ${why}. The stores keep the format of ${LAST_RELEASE}, so the pair can still go back. Missing meanwhile: ${missing.join('; ') || 'nothing'}`,
+    text: `it is unfinished, because ${why}. ${outlook}. Missing meanwhile: ${missing.join('; ') || 'nothing'}`,
     todo,
   };
 }
