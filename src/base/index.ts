@@ -62,7 +62,7 @@ export { addManualHints } from './manual-hints.ts';
 export { type Random } from './random.ts';
 export { ReceiveBuffer } from './receive-buffer.ts';
 export { THROTTLE_MS, ThrottledWarnings } from './throttled-warnings.ts';
-export { isRetiredKey, isRetiredValue, RETIRED_NAMES } from './retired-names.ts';
+export { isRetiredKey, isRetiredValue, RETIRED_CAUSES, RETIRED_NAMES } from './retired-names.ts';
 export { encodeTextLike, encodingOf, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { otherServer, SERVERS, type ServerName } from './server-name.ts';
 export {
@@ -152,7 +152,6 @@ export {
   parseCause,
   PROBLEM_AREAS,
   PROBLEM_CAUSES,
-  RETIRED_CAUSES,
   PROBLEM_LEVELS,
   PROBLEM_SEVERITIES,
   type CauseTraits,

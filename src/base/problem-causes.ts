@@ -139,15 +139,6 @@ export const PROBLEM_CAUSES = {
   triggerUnready: cause('alert', 'minor', 'the standby could not send its alerts'),
 } as const;
 
-/** Only the last release reports these. Triggers may still name them. */
-export const RETIRED_CAUSES = [
-  'amqpWaits',
-  'notDeclared',
-  'oldSettings',
-  'forwardNotDeclared',
-  'forwardOldSettings',
-] as const;
-
 export type ProblemCause = keyof typeof PROBLEM_CAUSES;
 
 export const isProblemCause = (name: string): name is ProblemCause => Object.hasOwn(PROBLEM_CAUSES, name);

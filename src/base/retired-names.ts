@@ -15,6 +15,15 @@ export type RetiredName = Readonly<{
   instead: string;
 }>;
 
+/** Only the last release reports these causes of problems. */
+export const RETIRED_CAUSES = [
+  'amqpWaits',
+  'notDeclared',
+  'oldSettings',
+  'forwardNotDeclared',
+  'forwardOldSettings',
+] as const;
+
 export const RETIRED_NAMES: readonly RetiredName[] = [
   {
     key: 'compatibilityLevel',
@@ -51,7 +60,7 @@ export const RETIRED_NAMES: readonly RetiredName[] = [
     readsAs: 'written',
     instead: 'Move its entries to queueSettings, where they also apply to other kinds of queues',
   },
-  ...['notDeclared', 'amqpWaits'].map((value): RetiredName => ({
+  ...RETIRED_CAUSES.map((value): RetiredName => ({
     key: 'triggers.<name>.when.cause',
     value,
     readsAs: 'written',

@@ -1,10 +1,10 @@
 /** Finds settings of queues that a profile has written, and that have no effect because of another one. */
 import {
+  BACKOFF_KEYS,
   isDeadLetterQueue,
   matchesPattern,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
-  type QueueSettingKey,
   type QueueSettingValues,
 } from '../base/index.ts';
 import type { AutoQueueOptions, QueueIssue, QueueOptions, QueuePatterns } from '../runtime/queues/options.ts';
@@ -16,13 +16,6 @@ type Sections = Readonly<{
 }>;
 type Values = Partial<QueueSettingValues>;
 type IsWritten = (path: readonly string[]) => boolean;
-
-const NEED_DELAY: readonly QueueSettingKey[] = [
-  'redeliveryImmediate',
-  'redeliveryMultiplier',
-  'redeliveryDelayMax',
-  'keepOrder',
-];
 
 export function* cancelledSettings(sections: Sections, isWritten: IsWritten): Generator<QueueIssue> {
   const patterns = Object.entries(sections.queueSettings).filter(([pattern]) => !isDeadLetterQueue(pattern));
@@ -72,7 +65,7 @@ function* byDelay(
     .sort(([a], [b]) => b.length - a.length)[0]?.[1];
   const delay = values.redeliveryDelay ?? inherited?.redeliveryDelay ?? QUEUE_DEFAULTS.redeliveryDelay;
   if (delay === 0)
-    for (const key of NEED_DELAY.filter((one) => (values[one] ?? false) !== false))
+    for (const key of BACKOFF_KEYS.filter((one) => (values[one] ?? false) !== false))
       yield { path: [...path, key], wanted: 'a redeliveryDelay above 0, without which it has no effect' };
   else if (delay > (values.redeliveryDelayMax ?? Infinity))
     yield {
