@@ -44,9 +44,9 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
-    condition: 'senders set `JMSXUserID` themselves',
-    todo: 'Write `access.jmsxUserId: sender` in both profiles. It is now their login.',
-    concerns: getsDefault('access.jmsxUserId', hasJms),
+    condition: 'senders set `JMSXUserID` themselves, or subscribers must not see who has published',
+    todo: 'Write `access.jmsxUserId: sender` in both profiles. It is now their login, which MQTT 5 subscribers get as a user property.',
+    concerns: getsDefault('access.jmsxUserId'),
   },
   {
     when: 'before',
@@ -92,7 +92,13 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     when: 'before',
     condition:
       'a monitor uses `--servers http://…`, or the proxy of an enterprise server has only plain HTTP',
-    todo: 'Leave out `http://` and add `--ca-file`, or let the proxy pass TLS through. Commands and servers now use only TLS.',
+    todo: 'Leave out `http://` and add `--ca-file` or `--fingerprint`, or let the proxy pass TLS through. Commands and servers now use only TLS.',
+    concerns: null,
+  },
+  {
+    when: 'before',
+    condition: 'a file of settings is in UTF-16 without a byte-order mark, or has names that are not UTF-8',
+    todo: 'Save it as UTF-8.',
     concerns: null,
   },
   {
