@@ -30,7 +30,7 @@ function* changed(value: unknown, change: (was: unknown) => unknown, at = ''): G
 
 /** Fields that may be missing or of any type. */
 const MAY_BE_MISSING =
-  /\.inSync\.(primary|secondary)$|\.(floor|forced|epochs)\.\w+$|^\.(lacks|has|takesClients|clients|yields)$|^\.hello\.yourAddress$/;
+  /\.inSync\.(primary|secondary)$|\.(floor|forced|epochs)\.\w+$|^\.(lacks|has|takesClients|clients|yields|holdsUpgrade)$|^\.hello\.holdsUpgrade$|^\.hello\.yourAddress$/;
 
 test('every frame survives its bytes', () => {
   for (const frame of Object.values(sampleFrames)) expect(frameFrom(frameBytes(frame))).toEqual(frame);

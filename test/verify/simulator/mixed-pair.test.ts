@@ -49,7 +49,8 @@ test.each<[string, string, (formats: ServerCore['replication']['formats']) => vo
   [
     'ignores the hold',
     'holds',
-    (formats) => void (formats.review = () => void formats.takeStep()),
+    // Only the active server may take the step.
+    (formats) => void (formats.review = () => void formats.takeStep().catch(() => undefined)),
     /go back/,
   ],
   ['never takes the step', 'upgrades', (formats) => void (formats.review = () => undefined), /not reached/],
