@@ -49,7 +49,12 @@ export type Send = Readonly<{
   done: (refused: Refusal | null) => void;
 }>;
 
-type Entry = Buffered<{ readonly send: Send; admitted: readonly Submission[] | Refusal | null }>;
+type Entry = Buffered<{
+  readonly send: Send;
+  admitted: readonly Submission[] | Refusal | null;
+  /** Memory that is counted in advance for `admitted`. */
+  reservedBytes: number;
+}>;
 
 export class SendQueue implements Waiter {
   readonly session: ClientSession;
@@ -142,7 +147,7 @@ export class SendQueue implements Waiter {
 
   /** Call `flush` after a series of these. */
   add(send: Send): void {
-    const entry = this.#buffer.add({ send, admitted: null }, send.bytes + SEND_BYTES);
+    const entry = this.#buffer.add({ send, admitted: null, reservedBytes: 0 }, send.bytes + SEND_BYTES);
     if (this.length === 1) this.#client.context.sendQueues.add(this);
     if (send.work !== undefined) this.#commits += 1;
     if (!entry.isGranted && send.admit !== null) this.#excess.add(entry);
@@ -238,7 +243,7 @@ export class SendQueue implements Waiter {
     const admitted = (item.admitted = item.send.admit?.() ?? null);
     if (admitted === null || admitted instanceof Refusal) return admitted;
     const bytes = admitted.reduce((sum, { content }) => sum + content.payload.length, 0);
-    this.#buffer.grow(entry, bytes);
+    this.#buffer.grow(entry, bytes - item.reservedBytes);
     // An inflated body, or the copies for a list of destinations.
     if (bytes > 2 * entry.bytes) this.#excess.add(entry);
     return admitted;
@@ -345,6 +350,10 @@ export class SendQueue implements Waiter {
     this.#fullAddress = address;
     if (hasJustLeft) {
       this.#dropAt = clock.now() + amqp.transactionTimeout;
+      // They are judged now, so their later copies must count already.
+      for (const entry of this.#buffer.entries)
+        if (entry.item.admitted === null)
+          this.#buffer.grow(entry, (entry.item.reservedBytes = entry.item.send.bytes));
       const last = this.#buffer.entries.findLast(({ item }) => item.send.admit !== null);
       if (last !== undefined) this.#buffer.grow(last, DEPARTED_BYTES);
       if (last !== undefined) this.#excess.add(last);
