@@ -61,7 +61,10 @@ describe('a disk that pauses (Stall)', () => {
     await pair.run(30_000);
     expect(namedIn(pair)).toEqual(SERVERS);
     pair.secondary.thaw();
-    await pair.waitForStates('WAITING/ACTIVE_SYNC');
+    expect(await pair.until(() => pair.secondary.port.isOpen, LONG_MS)).toBe(true);
+    // They connect only if the primary reads the share before the claim, because it can't save a newer record.
+    expect(pair.states).toMatch(/^WAITING\/(STANDALONE|ACTIVE_SYNC)$/);
+    expect(namedIn(pair)).toEqual(['secondary']);
     expect(verdictOf(pair).todo).toContain('Check that disk');
     await traffic.expectNothingLost();
   });

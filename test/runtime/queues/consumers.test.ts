@@ -18,6 +18,8 @@ import {
   type Received,
 } from './destination-harness.ts';
 
+const WITHOUT_BACKOFF = { queueSettings: { '*': { redeliveryDelay: 0 } } };
+
 describe('outcomes', () => {
   test('each outcome in one turn has its own effect, and requeued messages keep their position', async () => {
     const server = await DestinationServer.start();
@@ -63,7 +65,7 @@ describe('outcomes', () => {
   );
 
   test('a message that fails 19 times, and once more after a takeover, is a dead letter', async () => {
-    const server = await DestinationServer.start();
+    const server = await DestinationServer.start(WITHOUT_BACKOFF);
     server.send('q', ['poison']);
     const reader = server.receiver('q');
     for (let n = 0; n < 19; n += 1) {
@@ -89,7 +91,7 @@ describe('outcomes', () => {
   });
 
   test('of 1,000 prefetched messages, only the one that kills its consumer 20 times is a dead letter', async () => {
-    const server = await DestinationServer.start({ paging: PAGING });
+    const server = await DestinationServer.start({ ...WITHOUT_BACKOFF, paging: PAGING });
     server.send('q', numbered(1000));
     for (let n = 0; n < 20; n += 1) {
       server.receiver('q').close('lost');

@@ -40,8 +40,8 @@ function operatorOf(pair: AmqpPair) {
   return { list, show, now: () => queueMeter.now() };
 }
 
-async function start() {
-  const pair = await AmqpPair.start();
+async function start(started = AmqpPair.start()) {
+  const pair = await started;
   /** The libraries need turns of the real event loop. */
   const run = async (ms = 1_000): Promise<void> => {
     for (let left = ms; left > 0; left -= 100) {
@@ -175,7 +175,7 @@ test.each([0, 300])(
 );
 
 test('failing, and with backoff waiting for redelivery', async () => {
-  const { pair, run, send, receive, show } = await start();
+  const { pair, run, send, receive, show } = await start(AmqpPair.startWithoutBackoff());
   await send(2);
   const { settings } = required(pair.server.broker.queues.get('q'), 'the queue');
   const redelivery = { immediate: 1, delayMs: 60_000, multiplier: 2, delayMaxMs: 60_000 };
@@ -262,8 +262,9 @@ test('too large for an AMQP and an MQTT consumer', async () => {
 });
 
 test('paused', async () => {
-  const { pair, send, receive, show } = await start();
+  const { pair, run, send, receive, show } = await start();
   receive();
+  await run();
   await pair.commit({ type: 'pauseQueue', name: 'q', isPaused: true });
   await send(2);
   expect(await show()).toMatchObject({

@@ -6,6 +6,7 @@
 import type { AmqpError, EventContext, Message, Sender } from 'rhea';
 import { expect, test, vi } from 'vitest';
 import { textMessage } from '../../../support/memory/amqp-pair.ts';
+import { accessTo } from '../../../support/memory/connection-harness.ts';
 import {
   adminOf,
   bodiesIn,
@@ -58,7 +59,10 @@ async function sendingTo(
     context.delivery?.accept();
   });
   const forward = { ...sendsTo('far'), ackTimeout: 3_000, ...more };
-  const pair = await sites.pair('here', { forward });
+  const pair = await sites.pair('here', {
+    forward,
+    access: (one) => accessTo(one, { jmsxUserId: 'sender' }),
+  });
   const bodies = (): unknown[] => taken.map(({ body }): unknown => body);
   return { sites, pair, broker, taken, bodies };
 }

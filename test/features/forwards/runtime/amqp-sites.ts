@@ -18,7 +18,8 @@ import { forwardWith } from '../../../support/samples/forward-options.ts';
 
 export type ForwardFields = NonNullable<Parameters<typeof forwardWith>[0]>;
 type Limits = Partial<Parameters<typeof queuesFrom>[0][string]>;
-type SiteOptions = Pick<AmqpPairOptions, 'amqp'> & Readonly<{ forward?: ForwardFields; limits?: Limits }>;
+type SiteOptions = Pick<AmqpPairOptions, 'amqp' | 'access'> &
+  Readonly<{ forward?: ForwardFields; limits?: Limits }>;
 
 export const nothing = (): void => undefined;
 export const orders = (count: number): string[] => Array.from({ length: count }, (_, n) => `order ${n}`);

@@ -156,7 +156,7 @@ test('an acknowledgement that is repeated, late or from an earlier connection ch
 });
 
 test('trap 6: a message that a client releases again and again becomes a dead letter [AMQP-3.4.4-1]', async () => {
-  const pair = await AmqpPair.start();
+  const pair = await AmqpPair.startWithoutBackoff();
   await pair.fill('queue://q', 'poison');
   const client = await pair.connect(NOT_JMS);
   client.onMessage = ({ id }) => client.dispose(id, RELEASED);
@@ -201,7 +201,7 @@ test.each([
 );
 
 test('a message that has failed too often keeps its annotations, and as a dead letter it takes more', async () => {
-  const pair = await AmqpPair.start();
+  const pair = await AmqpPair.startWithoutBackoff();
   await pair.fill('q', 'm');
   const client = await pair.connect();
   client.onMessage = ({ id }) => client.dispose(id, modified(true, false, step(1)));

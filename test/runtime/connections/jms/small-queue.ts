@@ -1,17 +1,17 @@
 /** A queue that is soon full, and what operators see of a queue. */
-import { required } from '../../../../src/base/index.ts';
-import { fromDeadLetter } from '../../../../src/core/broker/index.ts';
-import { plainQueue } from '../../../../src/runtime/queues/stored-settings.ts';
+import { QUEUE_DEFAULTS, required } from '../../../../src/base/index.ts';
+import { fromDeadLetter, withSettings } from '../../../../src/core/broker/index.ts';
+import { ownSettingsText, plainQueue } from '../../../../src/runtime/queues/stored-settings.ts';
 import { flowOf } from '../../../../src/server/queues/queue-flow.ts';
 import type { AmqpPair } from '../../../support/memory/amqp-pair.ts';
 
-export function addSmallQueue(pair: AmqpPair, messages: number): Promise<void> {
-  const { name, settings } = plainQueue('small');
+/** It has the defaults of its other settings, or `SettingsSweep` would add them with an entry. */
+export function addSmallQueue(pair: AmqpPair, messagesMax: number): Promise<void> {
+  const queue = { ...plainQueue('small'), terms: { ownSettings: ownSettingsText({ messagesMax }) } };
   return pair.commit({
     type: 'defineQueue',
     origin: 'operator',
-    name,
-    settings: { ...settings, bounds: { ...settings.bounds, messages } },
+    ...withSettings(queue, { ...QUEUE_DEFAULTS, messagesMax }),
   });
 }
 
