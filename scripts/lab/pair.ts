@@ -50,6 +50,7 @@ export class Pair {
       'peer.clientPort': 1883,
       'admin.host': host,
       'admin.port': 8301,
+      'access.anonymous': 'allow',
       'listeners.mqtt.host': host,
       'listeners.mqtt.port': 1883,
       'log.file': '/tmp/lockstep.log',

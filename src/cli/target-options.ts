@@ -149,4 +149,4 @@ export const profileOf = (
   options: TargetOptions,
   purpose: ProfileRequest['purpose'],
 ): Promise<Profile> =>
-  (purpose === 'run' ? loadProfile : reachingProfile)(requestFor(server, options, purpose));
+  (purpose === 'look' ? reachingProfile : loadProfile)(requestFor(server, options, purpose));

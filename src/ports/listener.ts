@@ -16,6 +16,8 @@ export type StreamRoute = Readonly<{
   isProxied: boolean;
   /** The client or its load balancer runs on this machine. */
   isLocal: boolean;
+  /** The connection does not come from a loopback address, or has a proxy's PROXY or HTTP header. */
+  isRemote: boolean;
 }>;
 
 export interface ByteStream {

@@ -35,6 +35,8 @@ export const profileErrors = {
   LS_PROFILE_RETIRED: (key: string, value: string | undefined, instead: string) =>
     `${redactKey(key)}${value === undefined ? '' : `: ${value}`} is obsolete, and the next release will not accept it. ${instead}`,
   LS_PROFILE_LISTEN: valueText,
+  LS_PROFILE_ANONYMOUS: (key: string) =>
+    `access.anonymous: missing, and ${key} lets other machines connect. In both profiles, write \`anonymous: deny\` in the section access, so that clients must log in (lockstep user add). If devices connect without a login and anyone on the network may, write allow in place of deny`,
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
     `${key}: found ${found}, expected ${wanted}, as ${other}`,
   LS_PROFILE_WEAK_SECRET: (key: string) =>

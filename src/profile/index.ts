@@ -76,3 +76,4 @@ export { RunningProfile } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
 export type { RetiredUse } from './retired.ts';
 export { isTriggerKey } from './queue-alert.ts';
+export { networkListenerKey } from './anonymous-access.ts';

@@ -8,6 +8,7 @@ import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorText, required, shellQuote, shellSplit, type ServerName } from '../base/index.ts';
 import { whyNotExecutable } from '../io/platform/index.ts';
+import { anonymousIssues } from './anonymous-access.ts';
 import { checkSource } from './check.ts';
 import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 import {
@@ -37,10 +38,10 @@ export type ProfileRequest = Readonly<{
   /** Entries like `key=value`. Each overrides one key for this run. */
   sets: readonly string[];
   /**
-   * `run`: the server will start, so the lock file's directory must exist. `look`: the profile is only read,
-   * or used to connect to the server.
+   * `run`: the server will start, so the lock file's directory must exist. `check`: the same, without checks of this
+   * machine. `look`: the profile is only read, or used to connect to the server.
    */
-  purpose: 'run' | 'look';
+  purpose: 'run' | 'check' | 'look';
   /** Checked in place of what the file says. */
   text?: string;
   /** The configuration just received from an enterprise server; by default, the last one stored. */
@@ -107,6 +108,7 @@ export async function validateProfile(request: ProfileRequest): Promise<Validate
     // How to correct a value that can't work here is of no use.
     ...issues.filter(({ where }) => !refused.some((issue) => issue.where === where)),
     ...lockIssues,
+    ...(purpose === 'look' ? [] : anonymousIssues(source)),
     ...serverNameIssues(source, server),
     ...(purpose === 'run' && refused.length === 0
       ? [

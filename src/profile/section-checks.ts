@@ -39,7 +39,7 @@ export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
   ].flatMap((check) => check(source));
 
 /** Returns null if one of the sections is invalid. The check of the whole profile reports that. */
-function parsed<K extends keyof Profile>(
+export function parsed<K extends keyof Profile>(
   source: ProfileSource,
   sections: readonly K[],
 ): Pick<Profile, K> | null {

@@ -16,9 +16,10 @@ const PEER_PORT_KEYS: Readonly<Record<string, string>> = {
 export function importedProfileText(
   server: ServerName,
   values: ProfileValues,
-  { listeners, further, sections }: ImportedBroker,
+  imported: ImportedBroker,
   broker: string,
 ): string {
+  const { listeners, further, sections } = imported;
   const peer = sectionOf(values, 'peer');
   // Two servers on one machine can't use the same port.
   const isOneMachine = typeof peer['host'] === 'string' && isLoopbackHost(peer['host']);
@@ -46,12 +47,23 @@ export function importedProfileText(
   return shortProfileText(
     `The profile of the ${server}, with listeners and limits imported from ${broker}.`,
     {
-      ...mergedValues(values, sections),
+      ...mergedValues(
+        mergedValues(values, sections),
+        isForLoopback(imported) ? { access: { anonymous: 'loopback' } } : {},
+      ),
       peer: peerSection,
       listeners: own,
     },
   );
 }
+
+/** Returns true if anonymous clients could reach the other broker only from its own machine. The pair may have further listeners. */
+const isForLoopback = ({ listeners, further, sections }: ImportedBroker): boolean =>
+  sections['access']?.['anonymous'] === 'allow' &&
+  [...Object.values(listeners), ...Object.values(further)].every(
+    ({ enabled, host, proxyProtocol }) =>
+      enabled === false || (isLoopbackHost(host) && proxyProtocol === undefined),
+  );
 
 function sectionOf(values: ProfileValues, name: string): ProfileValues {
   const section = values[name];

@@ -84,6 +84,8 @@ function releasedSets(pair: (typeof RELEASED)[number], server: ServerName): stri
     `kind=${kind}`,
     // This default was raised.
     'amqp.linksMax=16384',
+    // This default was changed.
+    'access.anonymous=loopback',
     // These listeners are newer.
     ...Object.entries(LISTENER_KINDS).flatMap(([listener, { port }]) =>
       /^(openwire|stomp)/.test(listener) ? [`listeners.${listener}.port=${port + offset}`] : [],

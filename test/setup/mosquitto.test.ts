@@ -133,7 +133,11 @@ test('users and rules: by name, by pattern, denied; rules for clients without a 
     expect.stringMatching(/^pw:2: the password of bob is not hashed .*lockstep user add/),
     expect.stringMatching(/^pw:3: eve has no password/),
   ]);
-  expect(sections['access']).toEqual({ anonymous: 'allow', anonymousName: 'anonymous' });
+  expect(sections['access']).toEqual({
+    anonymous: 'allow',
+    anonymousName: 'anonymous',
+    withoutRules: 'deny',
+  });
   expect(parseAccessFile('f', accessText(access, ['A test.']))).toEqual(access);
 });
 
@@ -148,6 +152,17 @@ test('the two profiles tell clients of each other, and two servers of one machin
     importedProfileText('primary', { server: 'primary', peer: { host } }, found, 'Mosquitto');
   expect(profileOf('10.0.0.2')).toMatch(/clientPort: 2883\n[^]*port: 2883\n/);
   expect(profileOf('127.0.0.1')).toMatch(/clientPort: 2983\n[^]*port: 2883\n/);
+});
+
+test.each([
+  ['', 'loopback'],
+  ['listener 1883 127.0.0.1\nallow_anonymous true\n', 'loopback'],
+  ['listener 1883 127.0.0.1\nlistener 1884\nallow_anonymous true\n', 'allow'],
+  ['listener 1883\n', 'deny'],
+])('after %j, access.anonymous is %s', async (conf, value) => {
+  const found = await taken({ 'mosquitto.conf': conf });
+  const values = { server: 'primary', access: { anonymous: 'allow' } };
+  expect(importedProfileText('primary', values, found, 'Mosquitto')).toContain(`anonymous: ${value}`);
 });
 
 test('a comment ends a word, a number or a flag, and is a part of a path, as for Mosquitto', async () => {
@@ -176,7 +191,7 @@ test('with settings for each listener the strictest value is taken, and each oth
     acl: 'user ann\ntopic plant/#\ntopic deny plant/secret\n',
     wide: 'user ann\ntopic plant/#\ntopic office/#\n',
   });
-  expect(sections).toEqual({ access: { anonymous: 'deny' } });
+  expect(sections).toEqual({ access: { anonymous: 'deny', withoutRules: 'deny' } });
   expect(access.users.map(({ name }) => name)).toEqual(['ann', 'bob']);
   expect(access.users[0]?.password).toBe(HASH);
   expect(access.rules.map(({ effect, filter }) => `${effect} ${filter}`)).toEqual([
@@ -363,6 +378,7 @@ test('where no passwords were checked, the names of the rules are users without 
     anonymous: 'allow',
     anonymousName: 'anonymous',
     passwordless: 'allow',
+    withoutRules: 'deny',
   });
   expect(notes.join('\n')).toMatch(/did not check passwords/);
 });

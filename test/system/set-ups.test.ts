@@ -1,17 +1,18 @@
 /**
  * A healthy pair has no problem, whichever way of the manual has set it up, and an upgrade changes neither that nor its defaults.
+ * None of these pairs accepts a stranger.
  * Each machine has a network of its own, so all ports are those of the manual.
  *
  * @module-tag integration
  */
 import { execFile, spawn } from 'node:child_process';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import type { ServerStatus } from '../../src/admin/index.ts';
-import { SERVERS, type ServerName } from '../../src/base/index.ts';
+import { required, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
@@ -40,6 +41,13 @@ class Shell {
       },
     );
     return stdout;
+  }
+
+  /** Returns what a client without a login meets at each URL. */
+  async asStranger(urls: readonly string[]): Promise<string[]> {
+    const script = join(projectDirectory, 'test/support/clients/stranger.mjs');
+    const [program = '', ...words] = [...this.#machine.inside, process.execPath, script, ...urls];
+    return (await promisify(execFile)(program, words)).stdout.trim().split('\n');
   }
 
   start(name: ServerName, ...args: readonly string[]): ServerUnderTest {
@@ -239,6 +247,93 @@ for (const { name, isOneMachine = false, short, setUp } of WAYS) {
     },
   );
 }
+
+/** The steps of docs/setup/share.md, for the listeners. */
+async function byCopy({ root, shells }: Site, more: string): Promise<SetUp> {
+  const mine = join(root, 'mine');
+  await cp(join(projectDirectory, 'profiles/haprofile1'), mine, { recursive: true });
+  await mkdir(join(root, 'a/data/share'), { recursive: true });
+  for (const name of SERVERS) {
+    const file = join(mine, name, 'peer.yaml');
+    await writeFile(
+      file,
+      (await readFile(file, 'utf8')).replaceAll('host: 127.0.0.1, port', 'host: 0.0.0.0, port').replace('#anonymous: deny', more),
+    );
+    shells[name].variables['LOCKSTEP_PROFILE'] = mine;
+  }
+  return { shells };
+}
+
+const PLAIN_PORTS = ['mqtt://HOST:1883', 'mqtt://admin@HOST:1883', 'amqp://HOST:5672', 'stomp://HOST:61613'];
+const TLS_PORTS = [
+  'mqtts://HOST:8883',
+  'mqtts://admin@HOST:8883',
+  'amqps://HOST:5671',
+  'stomps://HOST:61612',
+];
+const at = (host: string, urls: readonly string[]): string[] => urls.map((url) => url.replace('HOST', host));
+const wayOf = (name: string): Way =>
+  required(
+    WAYS.find((way) => way.name === name),
+    name,
+  );
+
+const GUARDED_XML = `<beans><broker xmlns="http://activemq.apache.org/schema/core"><plugins><simpleAuthenticationPlugin><users>
+  <authenticationUser username="shop" password="of-the-shop" groups="shops"/>
+</users></simpleAuthenticationPlugin></plugins><transportConnectors>
+  <transportConnector name="mqtt" uri="mqtt://0.0.0.0:1883"/><transportConnector name="amqp" uri="amqp://0.0.0.0:5672"/>
+  <transportConnector name="stomp" uri="stomp://0.0.0.0:61613"/>
+</transportConnectors></broker></beans>`;
+
+/** `urls`: the ports that are open to the network. */
+const STRANGERS: readonly (Way & Readonly<{ urls: readonly string[] }>)[] = [
+  { ...wayOf('init with a share'), urls: TLS_PORTS },
+  { ...wayOf('init with a witness'), urls: TLS_PORTS },
+  { ...wayOf("a container's variables"), urls: PLAIN_PORTS.slice(0, 2) },
+  {
+    name: 'import activemq',
+    isOneMachine: true,
+    setUp: (site) => byImport(site, 'activemq', 'activemq.xml', GUARDED_XML),
+    urls: PLAIN_PORTS,
+  },
+  {
+    name: 'import mosquitto',
+    isOneMachine: true,
+    setUp: (site) => byImport(site, 'mosquitto', 'mosquitto.conf', 'listener 1883\n'),
+    urls: PLAIN_PORTS.slice(0, 2),
+  },
+];
+
+test.for(STRANGERS)(
+  'a stranger gets nothing from a pair from $name',
+  async ({ isOneMachine = false, setUp, urls }) => {
+    const site = await siteWith(TODAY, isOneMachine);
+    const pair = await setUp(site);
+    const primary = await serve(pair, 'primary');
+    await serve(pair, 'secondary');
+    await primary.line(/switched to ACTIVE/);
+    await pair.shells.primary.run('wait', 'protected', '--on', 'primary', '--for', '1m');
+    expect(await site.shells.third.asStranger(at(HOSTS.primary, urls))).toEqual(urls.map(() => 'refused'));
+  },
+);
+
+test('a copy of the shipped profiles with open listeners starts only once it says who may connect', async () => {
+  const site = await siteWith(TODAY, true);
+  const { primary, third } = site.shells;
+  await byCopy(site, '');
+  for (const command of ['serve primary', 'profiles check', 'doctor --on primary --quick'])
+    await expect(primary.run(...command.split(' '))).rejects.toThrow(/anonymous: deny/);
+
+  const pair = await byCopy(site, 'anonymous: loopback');
+  for (const server of SERVERS) await serve(pair, server);
+  await expectHealthy(pair);
+  expect(await third.asStranger(at(HOSTS.primary, PLAIN_PORTS))).toEqual(PLAIN_PORTS.map(() => 'refused'));
+  expect(await primary.asStranger(at('127.0.0.1', PLAIN_PORTS))).toEqual(PLAIN_PORTS.map(() => 'accepted'));
+  expect(await adviceOf(pair)).not.toContain('without a login');
+
+  await byCopy(site, 'anonymous: allow');
+  expect(await adviceOf(pair)).toContain('Anyone on the network can connect without a login');
+});
 
 // It is never upgraded, because it ends with its command.
 test('a temporary pair has no problem', { tags: ['long'] }, async () => {

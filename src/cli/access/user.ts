@@ -30,7 +30,7 @@ export function addUserCommand(program: Command): void {
       if (!done) return;
       printPassword(generated);
       const access = await listAccess(server, options);
-      if (access.anonymous === 'allow' && access.users.length === 1)
+      if (access.anonymous !== 'deny' && access.users.length === 1)
         console.error(
           'warning: this is the first user, so clients that send any other name are now refused. Add them too',
         );

@@ -19,13 +19,7 @@ import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen
 import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
-import {
-  ownServerCommand,
-  profileFile,
-  profileOf,
-  savedProfileOf,
-  type TargetOptions,
-} from '../target-options.ts';
+import { ownServerCommand, profileFile, profileOf, type TargetOptions } from '../target-options.ts';
 import { isCopy } from '../copied-profile.ts';
 import { upgradeAdvice } from './upgrade-advice.ts';
 
@@ -76,7 +70,7 @@ export function addDoctorCommand(program: Command): void {
 
 /** Reports errors in the saved profile, which the running server does not mind until its next start. */
 const editFindings = (on: ServerName, options: TargetOptions): Promise<ServerFinding[]> =>
-  savedProfileOf(on, options).then(
+  profileOf(on, options, 'check').then(
     () => [],
     (error: unknown) => {
       const text = `The server would not start with its profile: ${errorText(error)}`;

@@ -1,7 +1,7 @@
 /** Finds what an upgrade leaves to the operator: its tasks while the pair is upgrading, and the retired names afterwards. */
 import { protocolsOf, topicStyleIn } from '../../base/index.ts';
 import { warningFinding, type Finding } from '../../core/doctor/index.ts';
-import { isSetIn, validateProfile, type Profile } from '../../profile/index.ts';
+import { isSetIn, networkListenerKey, validateProfile, type Profile } from '../../profile/index.ts';
 import { requestFor, type TargetOptions } from '../target-options.ts';
 import { UPGRADE_TASKS, type PairFacts } from './upgrade-tasks.ts';
 
@@ -25,6 +25,7 @@ export async function upgradeAdvice(profile: Profile, options: TargetOptions): P
           ),
         ]
       : []),
+    ...anonymousAdvice(profile),
     ...topicNameAdvice(profile),
   ];
 }
@@ -36,6 +37,17 @@ export const taskAdvice = (facts: PairFacts): Finding[] =>
   UPGRADE_TASKS.filter(({ concerns }) => concerns?.(facts)).map(({ condition, todo }) =>
     advice(`The upgrade affects you if ${plainText(condition)}.`, plainText(todo)),
   );
+
+/** Copies of the profiles that earlier releases shipped have this value, although no operator has chosen it. */
+const anonymousAdvice = ({ access, listeners }: Profile): Finding[] =>
+  access.anonymous === 'allow' && networkListenerKey(listeners) !== null
+    ? [
+        advice(
+          'Anyone on the network can connect without a login, because access.anonymous is allow. Is that intended? Copies of older shipped profiles have this value.',
+          'If not, add users with lockstep user add, and set access.anonymous to deny.',
+        ),
+      ]
+    : [];
 
 const topicNameAdvice = (profile: Profile): Finding[] =>
   protocolsOf(profile).includes('amqp') &&

@@ -4,7 +4,8 @@
  * concern its pair.
  */
 import { protocolsOf } from '../../base/index.ts';
-import { isSetIn, type Profile, type RetiredUse } from '../../profile/index.ts';
+import { enabledListeners, isWebSocket } from '../../io/net/options.ts';
+import { isSetIn, networkListenerKey, type Profile, type RetiredUse } from '../../profile/index.ts';
 
 export type PairFacts = Readonly<{ profile: Profile; retired: readonly RetiredUse[] }>;
 
@@ -30,6 +31,14 @@ const getsDefault =
     isUsed(facts);
 
 export const UPGRADE_TASKS: readonly UpgradeTask[] = [
+  {
+    when: 'before',
+    condition: 'clients connect from other machines, or through a proxy',
+    todo: '**Write `access.anonymous` in both profiles, or the server does not start:** `deny`, or `allow` if anyone may connect without a login, as before. Copies of the shipped profiles say `allow`: is that intended?',
+    concerns: ({ profile }) =>
+      !isSetIn(profile, ['access', 'anonymous']) &&
+      (networkListenerKey(profile.listeners) !== null || enabledListeners(profile.listeners).some(isWebSocket)),
+  },
   {
     when: 'before',
     condition: 'clients should wait for a slow disk',

@@ -4,7 +4,7 @@
  */
 import { LIST_MS_MAX } from '../../admin/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
-import type { Profile } from '../../profile/index.ts';
+import { networkListenerKey, type Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, type AccessChange } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -26,8 +26,10 @@ export async function drillLogin(profile: Profile): Promise<DrillLogin> {
     const report = await sendToActive(clientsOf(profile), (client) => client.post('/access', body));
     if (report.kind !== 'done') throw drillError(`${report.why} [${report.code}]`);
   };
-  if (profile.access.anonymous === 'allow' && rules.length === 0)
-    return { user: null, remove: () => Promise.resolve() };
+  const { anonymous } = profile.access;
+  const mayBeAnonymous =
+    anonymous === 'allow' || (anonymous === 'loopback' && networkListenerKey(profile.listeners) === null);
+  if (mayBeAnonymous && rules.length === 0) return { user: null, remove: () => Promise.resolve() };
   const password = generatedPassword();
   const credential = await credentialFrom({ password, isGenerated: true, scramIterations: null });
   // An interrupted drill may have left the user behind.

@@ -24,7 +24,7 @@ import {
   serverCommand,
   requestFor,
   savedClientsOf,
-  savedProfileOf,
+  profileOf,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';
@@ -49,7 +49,7 @@ export function addRestartCommand(program: Command): void {
     .action(async (server: ServerName, options: RestartOptions) => {
       // The server could not start again if its profile had errors.
       if (!isRemote(options))
-        await savedProfileOf(server, options).catch((error: unknown) => {
+        await profileOf(server, options, 'check').catch((error: unknown) => {
           console.error(`The ${server} was not restarted, and continues with its previous profile.`);
           throw error;
         });

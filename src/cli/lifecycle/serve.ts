@@ -20,6 +20,7 @@ import { keepStartedProfile } from '../started-profile.ts';
 import { platform } from '../../io/platform/index.ts';
 import { rememberResources, serverStart, waitToStart } from '../late-start/index.ts';
 import { loadProgram } from './load-program.ts';
+import { refuseUnsafeUpgrade } from './upgrade-check.ts';
 import { refuseForeignStore } from './data-owner.ts';
 import { otherShippedProfile, prepareFreshTrial } from './trial.ts';
 
@@ -33,7 +34,8 @@ export function addServeCommand(program: Command): void {
     .option('--check-program', 'only check that this Node can load the server and its add-ons', false)
     .action(async (server: ServerName, options: ServeOptions) => {
       await requireOpenFiles();
-      if (options.checkProgram) return loadProgram();
+      if (options.checkProgram)
+        return loadProgram().then(() => refuseUnsafeUpgrade(requestFor(server, options, 'check')));
       const start = serverStart(requestFor(server, options, 'run'));
       // An enterprise server may change the addresses, and its configuration is kept in the store.
       await waitToStart(

@@ -312,6 +312,7 @@ export class ClientListener implements Listener {
   #acceptProxy(pending: PendingConnection, accepted: () => void): void {
     if (this.#deps.config.proxyProtocol === 'off') return accepted();
     pending.isProxied = true;
+    pending.isRemote = true;
     acceptProxyHeader(pending.socket, {
       accepted: (source) => {
         if (source !== null) {
@@ -352,7 +353,8 @@ export class ClientListener implements Listener {
     const error = (why: string) =>
       ({ code: 'LS_WEBSOCKET', text: handshakeErrors.LS_WEBSOCKET(this.#key, why, this.protocol) }) as const;
     this.#webSockets.accept(carrier, {
-      accepted: () => {
+      accepted: (isForwarded) => {
+        pending.isRemote ||= isForwarded;
         const violated = (why: string): void => this.#warn(remote, error(why));
         this.#startStream(
           pending,

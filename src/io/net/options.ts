@@ -40,7 +40,7 @@ const mqttListenerOptions = {
   enabled: flag(true, 'Listener for connections over TCP, without encryption.', { relation: 'same' }),
   host: text(
     '127.0.0.1',
-    `Address on which this server listens for MQTT clients. ${EVERYWHERE} This connection is not encrypted. Check access.anonymous before you open it to other machines.`,
+    `Address on which this server listens for MQTT clients. ${EVERYWHERE} This connection is not encrypted.`,
   ),
   port: networkPort(
     LISTENER_KINDS.mqtt.port,

@@ -16,6 +16,7 @@ export class PendingConnection implements StreamRoute {
   remote: string;
   certificateName: string | null = null;
   isProxied = false;
+  isRemote: boolean;
   #localAddress: string | undefined;
   readonly #onError: (error: HandshakeError) => void;
   #isPending = true;
@@ -27,6 +28,7 @@ export class PendingConnection implements StreamRoute {
     this.socket = socket;
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
     this.remote = endpointText({ address: remoteAddress, port: remotePort });
+    this.isRemote = !/^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
     this.#onError = onError;
   }
 

@@ -10,6 +10,7 @@ import type {
   LoginResult,
   ClientCredentials,
   ClientIdentity,
+  ClientOrigin,
   LoginOffer,
   ScramLogin,
 } from './access.ts';
@@ -91,8 +92,8 @@ export class AccessController implements Access {
     return this.#logins.beginScramLogin(clientId);
   }
 
-  loginOffer(hasCertificate: boolean, hasTls: boolean): LoginOffer {
-    return this.#logins.offer(hasCertificate, hasTls);
+  loginOffer(origin: ClientOrigin): LoginOffer {
+    return this.#logins.offer(origin);
   }
 
   isCurrent(identity: ClientIdentity): boolean {

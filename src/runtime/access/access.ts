@@ -13,7 +13,11 @@ export type ClientCredentials = Readonly<{
   /** The client's address, without a port. */
   address: string;
   hasTls: boolean;
+  /** It did not connect over loopback, or a proxy has passed it on. */
+  isRemote: boolean;
 }>;
+
+export type ClientOrigin = Pick<ClientCredentials, 'certificateName' | 'address' | 'hasTls' | 'isRemote'>;
 
 /** A client that was accepted. Pass this same object to check what it may do. */
 export type ClientIdentity = Readonly<{
@@ -94,7 +98,7 @@ export interface Access {
   authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult>;
   beginScramLogin(clientId: string): ScramLogin;
   /** For protocols in which the client chooses from the server's methods, and gives up if its choice fails. */
-  loginOffer(hasCertificate: boolean, hasTls: boolean): LoginOffer;
+  loginOffer(origin: ClientOrigin): LoginOffer;
   /** False if the user was removed or has a new password since. */
   isCurrent(identity: ClientIdentity): boolean;
   /** False if this user was removed, so that nobody owns the user's sessions. */

@@ -14,8 +14,8 @@ export const accessErrors = {
     user === null
       ? 'sent an unknown user name. `lockstep user list` shows all users'
       : `sent a wrong password for user ${quoted(user)}. \`lockstep user passwd\` changes it`,
-  LS_ACCESS_ANONYMOUS: () =>
-    'sent no user name, and access.anonymous is deny. Log in as a user (`lockstep user add`)',
+  LS_ACCESS_ANONYMOUS: (setting: string) =>
+    `sent no user name, and access.anonymous is ${setting}${setting === 'loopback' ? ', which excludes other machines and proxies' : ''}. Log in as a user (\`lockstep user add\`)`,
   LS_ACCESS_CERTIFICATE: (name: string) =>
     `has a certificate for ${quoted(name)}, which is not a user, and access.certificateNames is known. Add the user with \`lockstep user add --no-password\``,
   LS_ACCESS_CERTIFICATE_SUBJECT: (subject: string) =>

@@ -7,6 +7,7 @@ export {
   type LoginResult,
   type ClientCredentials,
   type ClientIdentity,
+  type ClientOrigin,
   type ClientPermissions,
   type LoginRefusal,
   type ScramLogin,

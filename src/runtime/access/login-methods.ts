@@ -17,6 +17,7 @@ import type {
   LoginResult,
   ClientCredentials,
   ClientIdentity,
+  ClientOrigin,
   LoginOffer,
   LoginRefusal,
   ScramResponse,
@@ -77,10 +78,16 @@ export class LoginMethods {
     const directory = this.#directory();
     if (userName !== null && directory?.isEnabled === true && this.#deps.state().user(userName) === null)
       return this.#loginByDirectory(directory, userName, credentials, isWanted);
-    if (userName !== null && this.#isPasswordRequired())
+    const mayBeAnonymous = this.#mayBeAnonymous(credentials);
+    // While there is no user, the name of a client that may be anonymous is ignored, because no name could be correct.
+    if (userName !== null && (!mayBeAnonymous || this.#deps.state().userCount > 0))
       return this.#loginByPassword(userName, credentials, isWanted);
-    if (options.anonymous === 'deny')
-      return refused('notAuthorized', 'LS_ACCESS_ANONYMOUS', accessErrors.LS_ACCESS_ANONYMOUS());
+    if (!mayBeAnonymous)
+      return refused(
+        'notAuthorized',
+        'LS_ACCESS_ANONYMOUS',
+        accessErrors.LS_ACCESS_ANONYMOUS(options.anonymous),
+      );
     return { type: 'admitted', user: null, clientId, loginMethod: { kind: 'none' } };
   }
 
@@ -100,16 +107,16 @@ export class LoginMethods {
     return { step: (data) => scramResponse(server.step(data), found.user, clientId) };
   }
 
-  offer(hasCertificate: boolean, hasTls: boolean): LoginOffer {
+  offer(origin: ClientOrigin): LoginOffer {
     const { options } = this.#deps;
     const { userCount, usersWithoutScram } = this.#deps.state();
-    const certificate = hasCertificate && options.certificateNames !== 'ignore';
+    const certificate = origin.certificateName !== null && options.certificateNames !== 'ignore';
     const hasOnlyScramUsers = userCount > 0 && usersWithoutScram === 0 && options.passwordless === 'deny';
     return {
       certificate,
       scram: !certificate && hasOnlyScramUsers,
-      anonymous: options.anonymous === 'allow',
-      directory: this.#directory()?.acceptsLogins(hasTls) ?? false,
+      anonymous: this.#mayBeAnonymous(origin),
+      directory: this.#directory()?.acceptsLogins(origin.hasTls) ?? false,
     };
   }
 
@@ -137,12 +144,9 @@ export class LoginMethods {
     return owner.state !== 'replaced' && !state.hasUserLike(owner.name);
   }
 
-  /**
-   * False while there is no user and anonymous clients are allowed. A name is then ignored, because no name could
-   * be correct.
-   */
-  #isPasswordRequired(): boolean {
-    return this.#deps.options.anonymous === 'deny' || this.#deps.state().userCount > 0;
+  #mayBeAnonymous({ isRemote }: ClientOrigin): boolean {
+    const { anonymous } = this.#deps.options;
+    return anonymous === 'allow' || (anonymous === 'loopback' && !isRemote);
   }
 
   /** As in ActiveMQ, a name that the client sends is ignored. */

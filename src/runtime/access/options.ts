@@ -6,9 +6,9 @@ import { choice, defaultsOf, list, milliseconds, named, text, type Options } fro
 
 export const accessOptions = {
   anonymous: choice(
-    'allow',
-    ['allow', 'deny'] as const,
-    'Access for clients without a user name. allow: anyone who can reach the port can connect, with the permissions that the rules give to everyone, or with all permissions if there are no rules. Use it only on loopback and trusted networks. Set deny once you have added users (`lockstep user add`).',
+    'loopback',
+    ['loopback', 'allow', 'deny'] as const,
+    'Access for clients without a user name. loopback: only over the loopback interface, and not through a proxy. deny: none. allow: anyone who can reach the port can connect, with the permissions that the rules give to everyone, or with all permissions if there are no rules. A server with a listener on the network starts only if its profile has this key.',
     { relation: 'same' },
   ),
   anonymousName: text(

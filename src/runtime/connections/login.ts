@@ -5,16 +5,18 @@
  * A login method that needs only what the client sends first belongs in `Access.authenticate`. One with a
  * challenge also needs a mechanism in its protocol, as in `mqtt/scram-mechanism.ts`.
  */
-import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal } from '../access/index.ts';
+import type {
+  LoginResult,
+  ClientCredentials,
+  ClientIdentity,
+  ClientOrigin,
+  LoginRefusal,
+} from '../access/index.ts';
 import type { Admitted, ClientAdmission } from './client-admission.ts';
 
 export type ClientLoginDeps = Readonly<{
   clientAdmission: ClientAdmission;
-  /** The name in the client's certificate; null if there is none. */
-  certificateName: string | null;
-  /** The client's address, without a port. */
-  address: string;
-  hasTls: boolean;
+  origin: ClientOrigin;
   /** Returns true while the connection is open. */
   isOpen: () => boolean;
   /** Called when a delayed check is complete. */
@@ -43,23 +45,17 @@ export class ClientLogin {
     return this.#isWaiting;
   }
 
-  get hasTls(): boolean {
-    return this.#deps.hasTls;
-  }
-
-  get hasCertificate(): boolean {
-    return this.#deps.certificateName !== null;
+  get origin(): ClientOrigin {
+    return this.#deps.origin;
   }
 
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
-  authenticate(
-    credentials: Omit<ClientCredentials, 'certificateName' | 'address' | 'hasTls'>,
-    willTopic: string | null,
-  ): void {
-    const { clientAdmission, certificateName, address, hasTls, isOpen, onResult } = this.#deps;
+  authenticate(credentials: Omit<ClientCredentials, keyof ClientOrigin>, willTopic: string | null): void {
+    const { clientAdmission, origin, isOpen, onResult } = this.#deps;
+    const { certificateName, address, hasTls, isRemote } = origin;
     this.#willTopic = willTopic;
     const admission = clientAdmission.access.authenticate(
-      { certificateName, address, hasTls, ...credentials },
+      { certificateName, address, hasTls, isRemote, ...credentials },
       isOpen,
     );
     if (!(admission instanceof Promise)) {

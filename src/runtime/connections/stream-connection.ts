@@ -80,9 +80,12 @@ export class StreamConnection implements Connection {
     this.#context = context;
     this.login = new ClientLogin({
       clientAdmission,
-      certificateName: stream.certificateName,
-      address: stream.remote.replace(/:\d+$/, ''),
-      hasTls: stream.transport === 'tls' || stream.transport === 'wss',
+      origin: {
+        certificateName: stream.certificateName,
+        address: stream.remote.replace(/:\d+$/, ''),
+        hasTls: stream.transport === 'tls' || stream.transport === 'wss',
+        isRemote: stream.route?.isRemote === true,
+      },
       isOpen: () => this.#isOpen,
       onResult: () => this.read(),
     });

@@ -72,7 +72,9 @@ export const accessEndpoint = endpoint({
   responseSchema: z.object({
     isServing: z.boolean(),
     counts: z.object({ users: z.number(), rules: z.number() }).describe('Totals, regardless of the query.'),
-    anonymous: z.enum(['allow', 'deny']).describe('`access.anonymous`, as this server runs with it.'),
+    anonymous: z
+      .enum(['loopback', 'allow', 'deny'])
+      .describe('`access.anonymous`, as this server runs with it.'),
     passwordless: z.enum(['allow', 'deny']).describe('The same for `access.passwordless`.'),
     users: listOf(userRow),
     rules: listOf(z.object(ruleSchema.shape)),

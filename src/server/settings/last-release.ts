@@ -18,10 +18,15 @@ import {
 export const NEW_DEFAULTS = [
   'store.whenSlow',
   'durableSubscriptions.whenFull',
+  'access.anonymous',
   'access.jmsxUserId',
   'admin.previews',
 ];
 const NEW_QUEUE_DEFAULTS = ['redeliveryDelay', 'directDelivery'];
+
+/** The last release refuses a profile with this value. */
+const isNewValue = (key: string, value: unknown): boolean =>
+  key === 'access.anonymous' && value === 'loopback';
 
 /** Only the last release has this key. At level 1, it adds `NEW_QUEUE_DEFAULTS` to the pattern `*` of `queueSettings`. */
 export const LEVEL_KEY = 'compatibilityLevel';
@@ -29,7 +34,8 @@ export const LEVEL_KEY = 'compatibilityLevel';
 /** `level`: the other server's digest of `LEVEL_KEY`, once it has sent it. */
 export function isComparable(key: ProfileKey, snapshot: ProfileSnapshot, level: string | undefined): boolean {
   const isWritten = (...path: string[]): boolean => valueAt(snapshot.written, path) !== undefined;
-  if (NEW_DEFAULTS.includes(key.key)) return isWritten(...key.path);
+  if (NEW_DEFAULTS.includes(key.key))
+    return isWritten(...key.path) && !isNewValue(key.key, valueAt(snapshot.profile, key.path));
   const hasNoLevel = level === digestOf(key, [{ path: [LEVEL_KEY], value: 0 }]);
   if (key.key === 'queueSettings')
     return hasNoLevel || NEW_QUEUE_DEFAULTS.every((name) => isWritten('queueSettings', '*', name));
@@ -48,7 +54,7 @@ export function comparableValues(values: EffectiveValues, profile: Profile): Eff
   return Object.fromEntries(
     Object.entries(values).filter(([key, value]) =>
       NEW_DEFAULTS.includes(key)
-        ? valueAt(written, key.split('.')) === value
+        ? valueAt(written, key.split('.')) === value && !isNewValue(key, value)
         : !['queues', 'queueSettings', 'forwards'].includes(key),
     ),
   );

@@ -43,7 +43,7 @@ export async function validateStart(request: ProfileRequest, check: StartCheck):
   const isMoot = ({ code }: ProfileIssue): boolean =>
     check.hasTrialLock === true && code === 'LS_PROFILE_LOCK_DIRECTORY';
   const found = { ...validated, issues: validated.issues.filter((issue) => !isMoot(issue)) };
-  if (request.purpose === 'look' || found.issues.some(isFatalIssue)) return found;
+  if (request.purpose !== 'run' || found.issues.some(isFatalIssue)) return found;
   const { source } = found;
   const { before, checker } = check;
   const profile = profileIn({ ...found, values: structuredClone(found.values) }, request.home);

@@ -94,6 +94,8 @@ export async function importAccess(
     access: { users: [...users, ...byName.map((name) => ({ name, password: null }))], rules },
     options: {
       anonymous: mayBeAnonymous ? 'allow' : 'deny',
+      // The rules are added after the first start.
+      ...(rules.length > 0 ? { withoutRules: 'deny' } : {}),
       ...(anonymousName !== null && rules.some(({ who }) => who === anonymousName) ? { anonymousName } : {}),
       ...(byName.length > 0 ? { passwordless: 'allow' } : {}),
     },

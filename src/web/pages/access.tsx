@@ -81,7 +81,8 @@ export function WhoMayConnect({ access }: Readonly<{ access: AccessPage }>): JSX
     );
   return (
     <p>
-      Clients without a user name are refused.
+      Clients without a user name are refused
+      {anonymous === 'loopback' ? ', unless they connect over loopback' : ''}.
       {rules.length === 0 ? ' Every user may publish and subscribe to every topic.' : ''}
       {passwordless === 'allow' ? (
         <>

@@ -11,6 +11,7 @@ import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
 import { JMS_PROTOCOLS, type ServerName } from '../../../src/base/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
 import { pairOptions, SHORT_TIMEOUTS, type StateName } from '../../../src/core/pair/index.ts';
+import { isLoopbackHost } from '../../../src/profile/host.ts';
 import { scaledTimeout } from '../timeout-scale.ts';
 import { freePorts } from '../free-ports.ts';
 
@@ -213,12 +214,23 @@ export class PairUnderTest {
     return join(this.home, 'haprofile1', name, 'store');
   }
 
+  /** Such servers don't start without `access.anonymous`. A test's own value comes later, so it has priority. */
+  #isOnNetwork(): boolean {
+    const sets = [...this.#sets, ...Object.values(this.serverSettings).flat()];
+    const opens = /^listeners\b.*(?:\bhost(?:=|: )(?!127\.|localhost|::1\b)|proxyProtocol(?:=|: )required)/s;
+    return (
+      Object.values(this.hosts).some(({ host }) => !isLoopbackHost(host)) ||
+      sets.some((set) => opens.test(set))
+    );
+  }
+
   /** The `--set`s that give a server its directory and ports in this test. */
   settings(name: ServerName): string[] {
     const serverSettings = this.ports[name];
     const peer = this.ports[name === 'primary' ? 'secondary' : 'primary'];
     const { host, adminHost } = this.hosts[name];
     return [
+      ...(this.#isOnNetwork() ? ['access.anonymous=allow'] : []),
       `pair.secret=${SECRET}`,
       ...LISTENERS.map((listener) => `listeners.${listener}.host=${host}`),
       `backchannel.host=${host}`,

@@ -75,7 +75,6 @@ function valuesOf(
     'gateway.port': ports.gateway,
     'store.path': join(directory, server, 'store'),
     'log.file': join(directory, server, 'lockstep.log'),
-    'access.anonymous': 'allow',
     ...Object.fromEntries(hosts.map(({ key }) => [key, HOST])),
     ...ports.portsOf(server),
     ...Object.fromEntries(peerPorts),

@@ -19,10 +19,12 @@ const TLS_HANDSHAKE = 0x16;
 const [KEY, KEY_SUFFIX] = [/^[\d+/A-Za-z]{22}==$/, '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'];
 /** Version 8 is a late draft with the same frames. */
 const VERSIONS = ['13', '8'];
+/** The header fields that HTTP proxies add. */
+const PROXY_FIELD = /^(?:forwarded|via|x-real-ip|x-forwarded-.+)$/;
 
 export type WebSocketEvents = Readonly<{
-  /** The answer was written. The next bytes of the socket are frames. */
-  accepted: () => void;
+  /** The answer was written. The next bytes of the socket are frames. `isForwarded`: by an HTTP proxy. */
+  accepted: (isForwarded: boolean) => void;
   /** The connection starts with a load balancer's header instead of a request. It is still open. */
   proxied: () => void;
   /** The client was sent an answer, and its connection is being closed. */
@@ -101,7 +103,7 @@ export class WebSocketAcceptor {
     ];
     socket.write(`${answer.join('\r\n')}\r\n\r\n`);
     if (head.length > 0) socket.unshift(head);
-    this.#pending.get(socket)?.accepted();
+    this.#pending.get(socket)?.accepted(Object.keys(headers).some((name) => PROXY_FIELD.test(name)));
   }
 
   /** Answers a request that is not a WebSocket's. It is not logged, because scanners and health checks send many. */

@@ -37,12 +37,9 @@ export class SaslLogin {
   /** Returns only mechanisms that can succeed, because a client tries one and then gives up. */
   mechanisms(): readonly string[] {
     const { amqp, clientAdmission } = this.#context;
-    const { hasCertificate, hasTls } = this.#connection.login;
-    const { certificate, scram, anonymous, directory } = clientAdmission.access.loginOffer(
-      hasCertificate,
-      hasTls,
-    );
-    const isPlainSafe = hasTls || amqp.plainWithoutTls === 'allow';
+    const { origin } = this.#connection.login;
+    const { certificate, scram, anonymous, directory } = clientAdmission.access.loginOffer(origin);
+    const isPlainSafe = origin.hasTls || amqp.plainWithoutTls === 'allow';
     // Clients prefer SCRAM, but the directory needs the password itself.
     const isScramForAll = scram && !(directory && isPlainSafe);
     const offered = Object.entries({

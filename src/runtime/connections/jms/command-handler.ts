@@ -178,7 +178,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   protected logIn({ userName, password, terms, accept, refuse }: Login): void {
     const { login, listener } = this.connection;
     const { amqp } = this.deps.context;
-    if (password && !login.hasTls && amqp.plainWithoutTls === 'deny')
+    if (password && !login.origin.hasTls && amqp.plainWithoutTls === 'deny')
       return refuse(
         new Refusal(
           'LS_JMS_PLAIN',
