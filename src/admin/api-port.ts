@@ -7,7 +7,15 @@ import type { AddressInfo } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import { gzipSync } from 'node:zlib';
-import { errorText, STEP_BYTES, turnsOf, type Cancel, type Clock, type Log } from '../base/index.ts';
+import {
+  errorText,
+  isLoopbackHost,
+  STEP_BYTES,
+  turnsOf,
+  type Cancel,
+  type Clock,
+  type Log,
+} from '../base/index.ts';
 import { isSecure, TlsPort } from '../io/tls-port/index.ts';
 import { authorise, narrowed } from './authorisation.ts';
 import { parseBatchHeader } from './batch-header.ts';
@@ -24,7 +32,6 @@ const REQUEST_MS_MAX = 10_000;
 const KEEP_ALIVE_MS = 30_000;
 const TIMEOUT_CHECK_MS = 2_000;
 const PIECE_BYTES = 256 * 1024;
-const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
 export type ApiPortOptions = Readonly<{
   host: string;
@@ -124,7 +131,7 @@ async function handleRequest(
       batch: parseBatchHeader(request),
       isPrivate:
         isSecure(request.socket) ||
-        LOOPBACK.test(request.socket.remoteAddress ?? '') ||
+        isLoopbackHost(request.socket.remoteAddress) ||
         context.isFromProxy?.(request) === true,
       isLocal: request.socket.remoteAddress === request.socket.localAddress,
       afterResponse: (act) =>

@@ -16,8 +16,8 @@ export const adminErrors = {
     'the login failed: the name, password or token is wrong, or the token has expired. `lockstep operator list` shows all operators',
   LS_ADMIN_SITE: () =>
     'nothing was done, because the request comes from another website. Behind a proxy, pass the header Host on, or set web.address',
-  LS_ADMIN_TLS: () =>
-    'this request requires TLS, so that nobody else can read it. Use an address that starts with https://',
+  LS_ADMIN_TLS: (isPairToken = false) =>
+    `this request requires TLS, so that nobody else can read it. Use an address that starts with https://${isPairToken ? '. For a monitor without TLS in a private network, write admin.tls: offered in both profiles' : ''}`,
   LS_ADMIN_PROXY: (address: string) =>
     `the proxy at ${address} has passed this request on without TLS. Let it connect with https://, or add its address to web.proxies if the network in between is private`,
   LS_ADMIN_NO_TLS: (address: string) =>

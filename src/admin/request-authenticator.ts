@@ -1,8 +1,9 @@
 /**
- * Authenticates requests. The pair's own tokens are valid on any connection; passwords and operators' tokens are only
- * accepted over TLS.
+ * Authenticates requests. Passwords and operators' tokens are accepted only over TLS. For the pair's own tokens,
+ * `admin.tls` decides.
  */
 import type { IncomingMessage } from 'node:http';
+import { isLoopbackHost } from '../base/index.ts';
 import { DIRECTORY_PREFIX } from '../core/access/index.ts';
 import { isSecure } from '../io/tls-port/index.ts';
 import { AdminError, adminErrors } from './errors.ts';
@@ -14,7 +15,7 @@ const NAME_LENGTH_MAX = 100;
 export const MONITOR_NAME = 'a monitor';
 
 export type AuthenticatorOptions = Readonly<{
-  tls: 'offered' | 'required';
+  tls: 'loopback' | 'offered' | 'required';
   secret: string;
   operatorAuthenticator: OperatorAuthenticator;
 }>;
@@ -34,8 +35,10 @@ export function createRequestAuthenticator({
     const { authorization } = request.headers;
     const [, scheme = '', credential = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(authorization ?? '') ?? [];
     const isOperatorLogin = scheme.toLowerCase() === 'basic' || isToken(credential);
-    if ((tls === 'required' || isOperatorLogin) && !isSecure(request.socket))
-      throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS());
+    const allowsPlain =
+      tls === 'offered' || (tls === 'loopback' && isLoopbackHost(request.socket.remoteAddress));
+    if ((!allowsPlain || isOperatorLogin) && !isSecure(request.socket))
+      throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS(!isOperatorLogin));
     if (isAuthorized(authorization, tokens.admin))
       return { name: operatorNameIn(request), role: 'decide', hasSecret: true };
     if (isAuthorized(authorization, tokens.readOnly)) return { name: MONITOR_NAME, role: 'look' };

@@ -59,6 +59,7 @@ export {
 } from './option.ts';
 export { addInstanceToHints, PAIR_COMMANDS, systemdUnitOf } from './instance-hints.ts';
 export { addManualHints } from './manual-hints.ts';
+export { exposesCredential, exposureRemedy, isLoopbackHost } from './plain-network.ts';
 export { type Random } from './random.ts';
 export { ReceiveBuffer } from './receive-buffer.ts';
 export { THROTTLE_MS, ThrottledWarnings } from './throttled-warnings.ts';

@@ -3,6 +3,7 @@
  * one is invalid.
  */
 import { isIP } from 'node:net';
+import { isLoopbackHost } from '../base/index.ts';
 
 const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
@@ -75,8 +76,7 @@ export function parseNetwork(
   return isIP(address) === 0 || prefix > bitsMax ? null : { address, prefix, family };
 }
 
-export const isLoopbackHost = (host: unknown): boolean =>
-  typeof host === 'string' && (host === 'localhost' || host === '::1' || host.startsWith('127.'));
+export { isLoopbackHost };
 
 /** Returns what to write instead if no machine could listen on this host; null if one could. */
 export function listenHostIssue(host: string): string | null {

@@ -134,9 +134,9 @@ export const adminOptions = {
   ),
   port: networkPort(8301, 'Port for commands.'),
   tls: choice(
-    'offered',
-    ['offered', 'required'] as const,
-    "Encryption of commands and requests. The port accepts both HTTPS and HTTP. offered: over HTTP, everything is accepted except passwords and operators' tokens. required: over HTTP, the server responds only to /health and /openapi.json and, on an enterprise server, to peer servers that request their configuration.",
+    'loopback',
+    ['loopback', 'offered', 'required'] as const,
+    "Encryption of commands and requests. The port accepts both HTTPS and HTTP. Over HTTP, /health and /openapi.json always work, and operators' passwords and tokens never do. The pair's own tokens are accepted over HTTP as follows. loopback: only from this machine's loopback address. offered: from anywhere. required: never.",
   ),
   previews: choice(
     'hide',

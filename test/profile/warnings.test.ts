@@ -29,7 +29,8 @@ const broker = (keys: string): string => to('mqtt://b', keys);
 const database = (keys: string): string => forward(`to: "postgres://b/site", sql: { ${keys} }`);
 
 test.each([
-  [to('http://010.1/x?code=s3cret'), /found "http:\/\/010\.1", .* read as 8\.0\.0\.1$/],
+  [to('http://b/x?token=s3cret'), /found "http:\/\/b", .*passwordWithoutTls: true/],
+  [to('https://010.1/x?code=s3cret'), /found "https:\/\/010\.1", .* read as 8\.0\.0\.1$/],
   [to('mqtt://127.1'), /read as 127\.0\.0\.1$/],
   [to('postgres://192.168.001.010/site'), /read as 192\.168\.1\.8$/],
   [to('mqtt://127.0.0.1.1883'), /with a colon before the port/],
@@ -43,8 +44,8 @@ test.each([
     /found "postgres:\/\/…", expected an address without a password/,
   ],
   [to('http://ann:2024#s3cret@localhost/x'), /found "http:\/\/…", expected an address without a password/],
-  [to('http://b/{{topic}}?code=s3cret'), /without fields or variables/],
-  [to('http://b/x?code=a#s3cret'), /what follows it is not sent/],
+  [to('https://b/{{topic}}?code=s3cret'), /without fields or variables/],
+  [to('https://b/x?code=a#s3cret'), /what follows it is not sent/],
   [to('http://b/x s3cret'), /without spaces/],
   [to('postgres://b/site?sslmode=prefer'), /Unlike in psql, sslmode=prefer always uses TLS/],
   [to('postgres://b/site?sslmode=allow'), /Unlike in psql, sslmode=allow/],

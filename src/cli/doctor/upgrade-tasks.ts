@@ -3,7 +3,7 @@
  * generated from these rows, so their texts are Markdown, with links from that page. `lockstep doctor` shows the rows that
  * concern its pair.
  */
-import { protocolsOf } from '../../base/index.ts';
+import { exposesCredential, isLoopbackHost, protocolsOf } from '../../base/index.ts';
 import { enabledListeners, isWebSocket } from '../../io/net/options.ts';
 import { isSetIn, networkListenerKey, type Profile, type RetiredUse } from '../../profile/index.ts';
 
@@ -29,6 +29,26 @@ const getsDefault =
     !facts.retired.some((one) => one.key === 'compatibilityLevel' && String(one.found) === '1') &&
     !isSetIn(facts.profile, key.split('.')) &&
     isUsed(facts);
+
+const isRemoteDatabase = (url: string): boolean =>
+  /^(postgres|mariadb|mysql)/.test(url) &&
+  URL.canParse(url) &&
+  !/[?&]ssl/.test(url) &&
+  !isLoopbackHost(new URL(url).hostname);
+
+const mayLogInWithoutTls: Concern = ({ profile: { forwards, triggers, mail, registry } }) =>
+  Object.values(forwards).some(({ to, passwordFile, http, passwordWithoutTls, caFile }) =>
+    to.some((address) =>
+      isRemoteDatabase(address)
+        ? caFile === ''
+        : !passwordWithoutTls && exposesCredential(address, passwordFile + http.headersFile !== ''),
+    ),
+  ) ||
+  Object.values(triggers).some(
+    ({ webhook }) => !webhook.passwordWithoutTls && exposesCredential(webhook.url),
+  ) ||
+  (mail.tls === 'offered' && mail.user !== '' && !isLoopbackHost(mail.host)) ||
+  isRemoteDatabase(registry.url);
 
 export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   {
@@ -103,6 +123,18 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
       'a monitor uses `--servers http://…`, or the proxy of an enterprise server has only plain HTTP',
     todo: 'Leave out `http://` and add `--ca-file` or `--fingerprint`, or let the proxy pass TLS through. Commands and servers now use only TLS.',
     concerns: null,
+  },
+  {
+    when: 'before',
+    condition: 'a monitor on another machine sends its token over `http://`',
+    todo: 'Use `https://`, or write `admin.tls: offered` in both profiles.',
+    concerns: ({ profile }) => profile.admin.tls === 'loopback' && !isLoopbackHost(profile.admin.host),
+  },
+  {
+    when: 'before',
+    condition: 'a forward, a webhook, mail or the registry logs in to another machine without TLS',
+    todo: '**It now waits.** Use TLS, or write `sslmode=disable`, `ssl-mode=DISABLED` or `mail.tls: none`. Others need `passwordWithoutTls: true`, once that server is upgraded.',
+    concerns: mayLogInWithoutTls,
   },
   {
     when: 'before',

@@ -10,7 +10,7 @@ export type AlertMessage = Readonly<
       variables: Readonly<Record<string, string>>;
     }
   /** `caFile`: additional authorities that may sign the server's certificate; empty: none. `body`: JSON. */
-  | { way: 'webhook'; id: string; url: string; caFile: string; body: string }
+  | { way: 'webhook'; id: string; url: string; caFile: string; passwordWithoutTls: boolean; body: string }
 >;
 
 export type SendResult = Readonly<

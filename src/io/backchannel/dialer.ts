@@ -6,7 +6,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
-import type { Cancel, Clock, Random } from '../../base/index.ts';
+import { isLoopbackHost, type Cancel, type Clock, type Random } from '../../base/index.ts';
 import { keyedClient } from '../tls-port/index.ts';
 import {
   respondToChallenge,
@@ -21,7 +21,6 @@ import { generationIn, withGeneration, type Generations } from './generation.ts'
 import { HANDSHAKE_TIMEOUT_MS, UNAUTHENTICATED_BYTES_MAX } from './unauthenticated-sockets.ts';
 import { nonceWith, tlsIn, negotiateEncryption, type TlsMode, type Encryption } from './encryption.ts';
 import {
-  isLoopbackIp,
   webSocketText,
   webSocketOptions,
   type BackchannelAddress,
@@ -111,7 +110,7 @@ export class Dial {
   }
 
   #onChallenge(challenge: string): void {
-    const isLocal = isLoopbackIp(this.#tcp.remoteAddress);
+    const isLocal = isLoopbackHost(this.#tcp.remoteAddress);
     const nonce = nonceWith(withGeneration(this.#deps.random.id(), this.#deps.generations), this.#tls);
     const response = respondToChallenge(challenge, this.#deps, nonce);
     if (response.kind === 'refused') {

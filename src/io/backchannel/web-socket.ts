@@ -26,9 +26,5 @@ export type BackchannelAddress = Readonly<{ host: string; port: number }>;
 export const backchannelAddressText = ({ host, port }: BackchannelAddress): string =>
   isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
 
-/** Accepts an address as the system writes it, which may be IPv4 in the form of IPv6. */
-export const isLoopbackIp = (address: string | undefined): boolean =>
-  address !== undefined && /^(::ffff:)?127\.|^::1$/.test(address);
-
 /** The content of a text message; empty if it is not text. `ws` passes one Buffer by default. */
 export const webSocketText = (data: RawData): string => (Buffer.isBuffer(data) ? data.toString('utf8') : '');

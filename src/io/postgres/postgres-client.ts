@@ -1,7 +1,7 @@
 /** Prepares a connection to PostgreSQL, with the password and the certificates from files. */
 import type { Socket } from 'node:net';
 import type { Client } from 'pg';
-import { errorText } from '../../base/index.ts';
+import { errorText, isLoopbackHost } from '../../base/index.ts';
 import { readPasswordFile as passwordIn } from '../credentials/index.ts';
 
 /** PEM. */
@@ -13,7 +13,7 @@ export type PostgresSettings = Readonly<{
   passwordFile: string;
   /** Reads the certificates. Called only if TLS is used. Those in the URL have priority. */
   tls: () => Promise<TlsFiles>;
-  /** True to use TLS even if the URL does not say so. */
+  /** True to use TLS even on this machine. With another machine, only the URL can turn it off. */
   isSecured?: boolean;
   /** Timeout for connecting, and for each answer; 0: no limit. */
   timeoutMs: number;
@@ -46,12 +46,16 @@ export async function postgresClient(settings: PostgresSettings): Promise<Postgr
   const { url, passwordFile, tls, isSecured = false, timeoutMs, name } = settings;
   // Loaded here, because most servers do not need the library.
   const { default: library } = await import('pg');
+  const connectionString = withPlainSslMode(url);
+  // A parameter of the URL can name the host too. One that starts with a slash is the directory of a socket.
+  const { host } = new library.Client({ connectionString });
+  const isLocal = isLoopbackHost(host) || host.startsWith('/');
   const client = new library.Client({
-    connectionString: withPlainSslMode(url),
+    connectionString,
     connectionTimeoutMillis: timeoutMs,
     query_timeout: timeoutMs,
     application_name: `lockstep ${name}`,
-    ...(isSecured ? { ssl: true } : {}),
+    ...(isSecured || !isLocal ? { ssl: true } : {}),
   });
   // If there is a URL, the library ignores the password in its settings, even if the URL contains none.
   if (passwordFile !== '') client.password ??= await passwordIn(passwordFile);

@@ -36,6 +36,7 @@ export function isComparable(key: ProfileKey, snapshot: ProfileSnapshot, level: 
   const isWritten = (...path: string[]): boolean => valueAt(snapshot.written, path) !== undefined;
   if (NEW_DEFAULTS.includes(key.key))
     return isWritten(...key.path) && !isNewValue(key.key, valueAt(snapshot.profile, key.path));
+  if (leavesOf(snapshot, key).some(({ path }) => path.at(-1) === 'passwordWithoutTls')) return false;
   const hasNoLevel = level === digestOf(key, [{ path: [LEVEL_KEY], value: 0 }]);
   if (key.key === 'queueSettings')
     return hasNoLevel || NEW_QUEUE_DEFAULTS.every((name) => isWritten('queueSettings', '*', name));

@@ -33,11 +33,7 @@ export class ReverseProxies {
   /** True if the request needs no TLS: it has not left this machine, or comes from a proxy of the profile. */
   allowsPlain({ socket }: Request): boolean {
     const { localAddress, remoteAddress = '' } = socket;
-    return (
-      isLoopbackHost(localAddress?.replace(/^::ffff:/, '')) ||
-      remoteAddress === localAddress ||
-      this.#isListed(remoteAddress)
-    );
+    return isLoopbackHost(localAddress) || remoteAddress === localAddress || this.#isListed(remoteAddress);
   }
 
   /** Anybody can write X-Forwarded-For, so only the entries that listed proxies have added count. */

@@ -2,6 +2,7 @@
  * Converts the static queues of network connectors to forwards. These speak AMQP, and only the operator knows whether the
  * other broker does, so they are off. Source: docs/setup/from-activemq.md.
  */
+import { exposesCredential } from '../../base/index.ts';
 import { profileOptions } from '../../profile/index.ts';
 import { freeName } from '../imported.ts';
 import { refusedKeys, type ProfileValues } from '../profile-values.ts';
@@ -85,6 +86,11 @@ async function importConnector(
     );
   if (user === null || password === null)
     connector.remark('rights', 'its login is unknown. Set user and passwordFile of its forwards');
+  if (user && password && to.some((one) => exposesCredential(one, true)))
+    connector.remark(
+      'differs',
+      'its forwards send no password without TLS. Use amqps://, or set their passwordWithoutTls: true',
+    );
   if (to.some((one) => one.startsWith('amqps:')))
     connector.remark(
       'differs',

@@ -2,7 +2,7 @@
  * Checks that the options of each trigger are consistent, so that errors show up when a server starts and not when
  * an alert is due.
  */
-import { isRetiredValue, type Condition } from '../../../base/index.ts';
+import { exposesCredential, isRetiredValue, type Condition } from '../../../base/index.ts';
 import { eventTypes, type EventField } from '../../../core/events/index.ts';
 import { meetsCondition } from './conditions.ts';
 import { neverFiresIssues, type QueueLimits } from './never-fires.ts';
@@ -70,6 +70,14 @@ function methodIssues({ email, script, webhook, message }: Trigger, mail: MailOp
       hostIn(webhook.url),
       'an address that starts with http:// or https:// and contains no event fields',
     );
+  if (!webhook.passwordWithoutTls && exposesCredential(webhook.url))
+    issues.push({
+      path: ['webhook', 'url'],
+      found: hostIn(webhook.url),
+      wanted:
+        'an address with https://, or webhook.passwordWithoutTls: true. Until then, no alert is sent there, because its password or token would cross the network unencrypted',
+      isWarning: true,
+    });
   if (message.topic !== '' && /^\$|[+#{}\u0000-\u001f]/.test(message.topic))
     addIssue(
       ['message', 'topic'],

@@ -36,7 +36,7 @@ export const mailOptions = {
   tls: choice(
     'required',
     ['required', 'offered', 'none'] as const,
-    "Encryption of the connection to the mail server. required: always TLS. offered: TLS if the mail server offers it. none: no TLS. With required and offered, the mail server's certificate must be valid.",
+    "Encryption of the connection to the mail server. required: always TLS. offered: TLS if the mail server offers it, and always for a login on another machine. none: no TLS, even for a login. With required and offered, the mail server's certificate must be valid.",
   ),
   user: text('', 'User name for the mail server. Empty: no login.', optional),
   passwordFile: path(
@@ -108,6 +108,10 @@ const triggerOption = {
       '',
       "Certificates of additional authorities that may sign that address's certificate (PEM). The authorities that this system trusts are always accepted.",
       optional,
+    ),
+    passwordWithoutTls: flag(
+      false,
+      'Send a password or a token in `url` to an http:// address on another machine, where others can read it. false: the alert waits, and is reported as failing.',
     ),
     body: choice(
       'event',

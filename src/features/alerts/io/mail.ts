@@ -2,7 +2,7 @@
  * Sends alerts by e-mail through the site's own mail server: plain text, to the addresses in the profile. Text from an
  * event can't become a header or an address.
  */
-import { errorText } from '../../../base/index.ts';
+import { errorText, isLoopbackHost } from '../../../base/index.ts';
 import type { MailOptions } from '../options.ts';
 import type { SendResult, AlertMessage } from '../ports.ts';
 import { hostname } from 'node:os';
@@ -22,7 +22,7 @@ const CHECK_MS = 25_000;
 const domainOf = ({ from }: MailOptions): string => from.slice(from.indexOf('@') + 1);
 
 async function transportTo(mail: MailOptions, settings: SMTPTransport.Options) {
-  const { host, port, tls, caFile } = mail;
+  const { host, port, tls, caFile, user } = mail;
   const machine = hostname();
   const { createTransport } = await import('nodemailer');
   return createTransport({
@@ -32,7 +32,8 @@ async function transportTo(mail: MailOptions, settings: SMTPTransport.Options) {
     ...(tls === 'none' ? {} : { tls: { ca: await trustedAuthorities(caFile) } }),
     port,
     secure: port === TLS_PORT && tls !== 'none',
-    requireTLS: tls === 'required',
+    // Anyone on the way can remove the offer of TLS.
+    requireTLS: tls === 'required' || (tls === 'offered' && user !== '' && !isLoopbackHost(host)),
     ignoreTLS: tls === 'none',
     disableFileAccess: true,
     disableUrlAccess: true,
@@ -85,7 +86,7 @@ export async function sendMailAlert(
       ? { kind: 'refused', why, isPartial: true }
       : { kind: 'failed', why, left, isPartial: true };
   } catch (error) {
-    return { kind: isPermanent(error) ? 'refused' : 'failed', why: whyOf(error) };
+    return { kind: isPermanent(error) ? 'refused' : 'failed', why: whyOf(error) + tlsRemedy(error) };
   } finally {
     transport.close();
   }
@@ -112,3 +113,8 @@ function isPermanent(error: unknown): boolean {
 }
 
 const whyOf = (error: unknown): string => errorText(error).replaceAll(/\s+/g, ' ').slice(0, 300);
+
+const tlsRemedy = (error: unknown): string =>
+  /STARTTLS/.test(errorText(error))
+    ? '. To send without encryption, even a password, write mail.tls: none'
+    : '';

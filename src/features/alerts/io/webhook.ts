@@ -1,6 +1,7 @@
 /** Sends an alert to a webhook, as an HTTP POST to the address in the profile. It does not follow redirects. */
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { exposesCredential, exposureRemedy } from '../../../base/index.ts';
 import type { SendResult, AlertMessage } from '../ports.ts';
 import { trustedAuthorities } from '../../../io/credentials/index.ts';
 
@@ -11,9 +12,15 @@ const RETRIABLE: readonly number[] = [408, 429];
 export async function callWebhook({
   url,
   caFile,
+  passwordWithoutTls,
   body,
   id,
 }: Extract<AlertMessage, { way: 'webhook' }>): Promise<SendResult> {
+  if (!passwordWithoutTls && exposesCredential(url))
+    return {
+      kind: 'failed',
+      why: `the password or token in its address would cross the network unencrypted. ${exposureRemedy(url, 'webhook.passwordWithoutTls')}`,
+    };
   const ca = url.startsWith('https:') ? await trustedAuthorities(caFile) : [];
   return new Promise((settle, reject) => {
     const request = url.startsWith('https:') ? requestHttps : requestHttp;

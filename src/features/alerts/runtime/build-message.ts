@@ -40,6 +40,7 @@ export function buildAlertMessage(
         id,
         url: webhook.url,
         caFile: webhook.caFile,
+        passwordWithoutTls: webhook.passwordWithoutTls,
         body: JSON.stringify({
           text: renderTemplate(webhook.text, chat),
           ...(webhook.body === 'text' ? {} : { id, phase, at: event.at, event: fields }),

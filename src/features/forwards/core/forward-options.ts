@@ -43,6 +43,10 @@ const forwardOption = {
     "File with the password, or with the key for `mqtt.login`, readable only by this server's user.",
     optional,
   ),
+  passwordWithoutTls: flag(
+    false,
+    'Send a password, a token or the headers of `http.headersFile` to an mqtt://, amqp:// or http:// address on another machine, where others can read them. false: the forward keeps its messages and reports this. For PostgreSQL, write `sslmode=disable` in `to`.',
+  ),
   certificateFile: path('', 'Certificate that this server presents (PEM). Empty: none.', optional),
   keyFile: path('', 'Private key of that certificate (PEM).', optional),
   caFile: path(

@@ -15,3 +15,4 @@ export {
   readsQueues,
   remoteAddressOf,
 } from './effective-settings.ts';
+export { exposedLogin } from './exposed-login.ts';

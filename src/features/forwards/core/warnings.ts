@@ -13,6 +13,7 @@ import { usesMqtt311, type ForwardIssue } from './check.ts';
 import { columnSource } from './column-source.ts';
 import type { Forward, Forwards } from './forward-options.ts';
 import { forwardedQueue } from './effective-settings.ts';
+import { exposedLogin } from './exposed-login.ts';
 import { queueWarnings } from './queue-warnings.ts';
 import { levelFields } from './topic-template.ts';
 
@@ -82,6 +83,9 @@ const addressWarnings = (forward: Forward): ForwardIssue[] =>
             hostWanted(address),
             portWanted(address),
             restWanted(address),
+            exposedLogin(forward, address) === null
+              ? null
+              : 'an address with TLS, or passwordWithoutTls: true. Until then, the forward keeps its messages, because its password would cross the network unencrypted',
             ...(destinationKindOf(address) === 'sql' ? databaseWanted(new URL(address), forward) : []),
           ];
       return all.flatMap((wanted) =>

@@ -1,6 +1,6 @@
 /** The credentials that a forward sends to a broker: a password from a file, or a token made from a key in it. */
 import { errorText } from '../../../base/index.ts';
-import type { ForwardFailure } from '../core/index.ts';
+import { exposedLogin, type ForwardFailure } from '../core/index.ts';
 import type { ForwardCredentials, ForwardTarget } from '../ports.ts';
 import { readPasswordFile as passwordIn } from '../../../io/credentials/index.ts';
 import { pemFile } from '../../../io/net/index.ts';
@@ -16,6 +16,8 @@ export async function credentialsFor(
   target: ForwardTarget,
   now: number,
 ): Promise<ForwardCredentials | ForwardFailure> {
+  const exposed = exposedLogin(target.forward, target.address);
+  if (exposed !== null) return exposed;
   const { user, passwordFile: file, mqtt } = target.forward;
   if (mqtt.login === 'password') {
     try {

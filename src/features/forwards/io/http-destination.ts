@@ -1,5 +1,5 @@
 /** An HTTP service or a REST bridge of Kafka as the destination of a forward. Source: features/forwards/ports.ts. */
-import type { ForwardFailure } from '../core/index.ts';
+import { exposedLogin, type ForwardFailure } from '../core/index.ts';
 import type {
   DestinationPosition,
   BatchDestination,
@@ -104,6 +104,8 @@ export class HttpDestination implements BatchDestination {
     );
     if ('kind' in files) return files;
     const [tls, login] = files;
+    const exposed = exposedLogin(forward, address, Object.keys(login.headers));
+    if (exposed !== null) return exposed;
     try {
       // Shows whether the service is there, without sending anything.
       (await connectToDestination(hostPort, { tls, timeoutMs: forward.ackTimeout })).destroy();

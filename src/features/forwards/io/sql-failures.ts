@@ -88,7 +88,13 @@ export function sqlInsertFailure(database: DatabaseLabel, error: unknown): Forwa
 const PERMANENT = /SASL|password|authentication/i;
 
 function withoutCode({ name, redact }: DatabaseLabel, error: unknown): ForwardFailure {
-  if (errorCode(error) !== null) return connectionFailure(name, error);
+  const code = errorCode(error);
+  if (code !== null) {
+    const failure = connectionFailure(name, error);
+    const plain =
+      '. To accept any certificate, write `sslmode=no-verify` in `to`, or `sslmode=disable` for no TLS';
+    return /CERT|UNABLE_TO/.test(code) ? { ...failure, todo: failure.todo + plain } : failure;
+  }
   const text = errorText(error);
   if (text.includes('does not support SSL'))
     return setupFailure(

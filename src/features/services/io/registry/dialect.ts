@@ -2,6 +2,7 @@
  * The statements and settings that differ between the kinds of database. Everything they share is in
  * database-registry.ts.
  */
+import { errorText } from '../../../../base/index.ts';
 
 /** One connection. After a failed statement it is dropped, and the next one opens another. */
 export type DatabaseConnection = Readonly<{
@@ -67,3 +68,11 @@ export type SqlDialect = Readonly<{
   noColumn: string;
   connect: (settings: DatabaseConnectionSettings) => Promise<DatabaseConnection>;
 }>;
+
+/** Adds what to write to an error of TLS. `plain`: the parameter of the URL that turns TLS off. */
+export function withTlsRemedy(failure: unknown, plain: string): unknown {
+  const why = errorText(failure).replace(/; if the root CA .*/, '');
+  if (!/does not support (SSL|secure)|certificate/i.test(why)) return failure;
+  const todo = `Give the database a certificate, and set registry.caFile. To connect without encryption, add ?${plain} to registry.url`;
+  return new Error(`${why}. ${todo}`, { cause: failure });
+}

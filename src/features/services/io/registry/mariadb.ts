@@ -1,8 +1,14 @@
 /** The dialect of MariaDB and MySQL. */
+import { isIP } from 'node:net';
 import type { SslOptions } from 'mysql2';
-import { errorCode } from '../../../../base/index.ts';
+import { errorCode, isLoopbackHost } from '../../../../base/index.ts';
 import { authoritiesIn, readPasswordFile as passwordIn } from '../../../../io/credentials/index.ts';
-import type { DatabaseConnection, DatabaseConnectionSettings, SqlDialect } from './dialect.ts';
+import {
+  withTlsRemedy,
+  type DatabaseConnection,
+  type DatabaseConnectionSettings,
+  type SqlDialect,
+} from './dialect.ts';
 
 /** Names that differ only in case or in an accent are different names. */
 const FORM = 'engine = InnoDB character set utf8mb4 collate utf8mb4_bin';
@@ -72,7 +78,7 @@ async function connect({
   // Loaded here, because a server without a registry in MariaDB does not need the library.
   const { default: library } = await import('mysql2');
   const { hostname, port, username, password, pathname, searchParams } = new URL(url);
-  const ssl = await tlsOf(searchParams, caFile);
+  const ssl = await tlsOf(hostname, searchParams, caFile);
   const client = library.createConnection({
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: port === '' ? 3306 : Number(port),
@@ -110,7 +116,9 @@ async function connect({
   } catch (failure) {
     drop();
     const code = errorCode(failure) ?? '';
-    throw code in LOGINS ? new Error(LOGINS[code], { cause: failure }) : failure;
+    throw code in LOGINS
+      ? new Error(LOGINS[code], { cause: failure })
+      : withTlsRemedy(failure, 'ssl-mode=DISABLED');
   }
   return {
     isLost: () => isLost,
@@ -133,10 +141,15 @@ const LOGINS: Readonly<Record<string, string>> = {
 
 type Rows = readonly Readonly<Record<string, unknown>>[];
 
-/** Reads these parameters as MySQL's own programs do: without any of them, nothing is encrypted. */
-async function tlsOf(parameters: URLSearchParams, caFile: string): Promise<SslOptions | null> {
+/** Reads these parameters as MySQL's own programs do. Without any, only a connection on this machine is unencrypted. */
+async function tlsOf(host: string, parameters: URLSearchParams, caFile: string): Promise<SslOptions | null> {
   const file = parameters.get('ssl-ca');
-  const mode = parameters.get('ssl-mode')?.toUpperCase() ?? (file === null ? 'DISABLED' : 'VERIFY_CA');
+  // The library can't find an IP address in a certificate.
+  const verified =
+    file === null && isIP(host.replace(/^\[|\]$/g, '')) === 0 ? 'VERIFY_IDENTITY' : 'VERIFY_CA';
+  const mode =
+    parameters.get('ssl-mode')?.toUpperCase() ??
+    (file === null && isLoopbackHost(host) ? 'DISABLED' : verified);
   if (mode === 'DISABLED') return null;
   return {
     rejectUnauthorized: mode !== 'REQUIRED',

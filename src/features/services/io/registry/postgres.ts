@@ -1,7 +1,12 @@
 /** The dialect of PostgreSQL. */
 import type pg from 'pg';
 import { authoritiesIn } from '../../../../io/credentials/index.ts';
-import type { DatabaseConnection, DatabaseConnectionSettings, SqlDialect } from './dialect.ts';
+import {
+  withTlsRemedy,
+  type DatabaseConnection,
+  type DatabaseConnectionSettings,
+  type SqlDialect,
+} from './dialect.ts';
 import { postgresClient } from '../../../../io/postgres/index.ts';
 
 const NOW_MS = '(extract(epoch from clock_timestamp()) * 1000)::bigint';
@@ -69,7 +74,7 @@ async function connect({
     await client.query(`set lock_timeout = ${Math.ceil(heartbeatMs / 20)}`);
   } catch (failure) {
     drop();
-    throw failure;
+    throw withTlsRemedy(failure, 'sslmode=disable');
   }
   return {
     isLost: () => isLost,
