@@ -136,7 +136,8 @@ test('a mover that is killed while both brokers have a batch leaves each message
 });
 
 test("a user with only the site's own names moves them through a failover of each broker, without advisories or counts", async () => {
-  const started = await start('none', ['access.queueAdmin=rule', 'access.withoutRules=deny'], NARROW_RIGHTS);
+  const imported = ['access.queueAdmin=rule', 'access.withoutRules=deny', 'access.jmsxUserId=sender'];
+  const started = await start('none', imported, NARROW_RIGHTS);
   const { pair, active, site, directory, port } = started;
   const slave = startBroker(directory, port + 1, 'advisories', { plugins: NARROW_RIGHTS });
   const request = { directory, hasCertificate: false, environment: {} };
