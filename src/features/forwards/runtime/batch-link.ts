@@ -167,7 +167,12 @@ class BatchLink implements ForwardLink {
     if (result.kind !== 'open') return this.#end(result);
     const { through, refused, mark = null } = result;
     const verdict = through && this.#deps.marks.judge(through, mark);
-    if (verdict !== 'unverified') this.#warnOfLostMessages(through);
+    if (verdict === 'unverified') {
+      // Only a server that is still active can commit.
+      await this.#commit();
+      if (!this.#shouldContinue) return false;
+      this.#deps.marks.reportUnverified();
+    } else this.#warnOfLostMessages(through);
     this.#at = through;
     this.#isTrusted = verdict === 'passed';
     this.#refusedBefore = new Set(refused.map(positionText));

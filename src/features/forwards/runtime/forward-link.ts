@@ -41,7 +41,7 @@ export type ForwardLinkDeps = Readonly<{
   pair: string;
   /** Reads the forward's queue. Its `clientId` is the one for the operations `settle`, `assign` and so on. */
   reader: ForwardReader;
-  marks: Pick<ForwardMarks, 'sender' | 'of' | 'idOf' | 'resume' | 'judge'>;
+  marks: Pick<ForwardMarks, 'sender' | 'of' | 'idOf' | 'resume' | 'judge' | 'reportUnverified'>;
   retries: MessageRetryPolicy;
   metadata: Pick<ForwardMetadata, 'content' | 'update'>;
   /** An error in a callback of the clock or of a proposal goes to `onError`. */

@@ -5,7 +5,8 @@
  * A mark has the position of its message, and the last journal entry that was applied when it was sent. At that entry,
  * each earlier message had left the queue, or was sent before it. So a mark counts only if that entry is in this pair's
  * history, which may not be so after a restore, after `force-active`, or in a clone of the pair. The forward then sends
- * all that is queued, and warns of duplicates.
+ * all that is queued, and warns of duplicates. It must commit first: a server that was frozen and replaced finds such a
+ * mark too, which is its successor's.
  */
 import {
   FORCED_CLAIM_SUFFIX,
@@ -78,21 +79,24 @@ export class ForwardMarks {
   /** Settles the messages that the other pair has. Calls `done` after a commit, so only on an active server. */
   resume(mark: string | null, done: () => void): void {
     const parsed = this.#parse(mark);
-    if (parsed?.isOwn === false) this.#deps.onUnverified();
-    this.#deps.propose({ type: 'barrier' }, () =>
-      parsed?.isOwn ? this.#settle(parsed.position, done) : done(),
-    );
+    this.#deps.propose({ type: 'barrier' }, () => {
+      if (parsed?.isOwn) return this.#settle(parsed.position, done);
+      if (parsed !== null) this.reportUnverified();
+      done();
+    });
+  }
+
+  /** Call this after a commit that follows the verdict `unverified`. */
+  reportUnverified(): void {
+    this.#deps.onUnverified();
   }
 
   /** Judges the position of a database. `mark`: the one that is stored with it; null if there is none. */
   judge(through: ForwardPosition, mark: string | null): PositionVerdict {
     const parsed = this.#parse(mark);
-    const verdict =
-      parsed !== null && comparePositions(parsed.position, through) === 0
-        ? this.#judgeMark(parsed)
-        : this.#judgeUnmarked(through);
-    if (verdict === 'unverified') this.#deps.onUnverified();
-    return verdict;
+    return parsed !== null && comparePositions(parsed.position, through) === 0
+      ? this.#judgeMark(parsed)
+      : this.#judgeUnmarked(through);
   }
 
   #judgeMark({ position, isOwn }: ParsedMark): PositionVerdict {

@@ -19,11 +19,13 @@ class Database {
   /** It stores the next batch, and is then away. */
   losesAnswer = false;
   isAway = false;
+  onPut = (): void => undefined;
 
   readonly connect = (): BatchDestination => ({
     open: async () =>
       this.isAway ? AWAY : { kind: 'open', through: this.through, refused: [], mark: this.mark },
     put: async (batch, after, _, mark) => {
+      this.onPut();
       if (this.isAway) return AWAY;
       if (after === null || comparePositions(after, this.through) !== 0) return { kind: 'moved' };
       this.rows.push(...batch.map(({ payload }) => Buffer.from(payload).toString()));
@@ -120,6 +122,18 @@ describe.each(['plant/a', '$queue/ORDERS'])('from %s', (address) => {
     const all = texts('m', 12);
     for (const [n, text] of all.entries()) await send(n % 2 === 0 ? copy : real, [text]);
     expect([far.rows, warnings(real), warnings(copy)]).toEqual([all, 1, 1]);
+  });
+
+  test('a server that was frozen and replaced does not take its successor for a copy', async () => {
+    const { far, real, send } = await site();
+    far.onPut = () => {
+      far.onPut = () => undefined;
+      real.commitMs = 60 * MINUTE_MS;
+      far.rows.push('a', 'b');
+      [far.through, far.mark] = [{ epoch: 2, seq: 99, index: 0 }, 'successor/99/2.99.0'];
+    };
+    await send(real, ['a']);
+    expect([far.rows, far.mark, warnings(real)]).toEqual([['a', 'b'], 'successor/99/2.99.0', 0]);
   });
 
   test('force-active repeats nothing if the store has all that was sent', async () => {
