@@ -56,6 +56,10 @@ export const cliErrors = {
     `nothing is set aside here under ${found}; \`lockstep salvage list\` shows the numbers and IDs of this machine`,
   LS_CLI_DIRECTORY: (step: string, why: string) => `failed at the step "${step}": ${why}`,
   LS_CLI_DRILL: (why: string) => `the drill did not start: ${why}`,
+  LS_CLI_DRILL_UNREACHED: (server: string, why: string) =>
+    `the test client could not use the ${server} while it was active (${why}). Check its listener, its certificate, the firewall, and peer.clientHost and the client ports in the other profile [LS_CLI_DRILL_UNREACHED]`,
+  LS_CLI_SERVICES_STUCK: (services: readonly string[]) =>
+    `these services are not running, because they could not be stopped on the server that was active: ${services.join(', ')}. Run lockstep service list to see why [LS_CLI_SERVICES_STUCK]`,
   LS_CLI_BACKUP: (failures: readonly string[]) =>
     `no backup was written. ${failures.join('. ')}. Run lockstep to see what to do, and then try again`,
   LS_CLI_SALVAGE: (published: number, why: string) =>
@@ -177,3 +181,6 @@ export const lockstepCodeOf = (error: unknown): string | null => {
   const code: unknown = typeof error === 'object' && error !== null ? Reflect.get(error, 'code') : null;
   return typeof code === 'string' && code.startsWith('LS_') ? code : null;
 };
+
+export const drillError = (why: string): CliError =>
+  new CliError('LS_CLI_DRILL', cliErrors.LS_CLI_DRILL(why), exitCode('refused'));

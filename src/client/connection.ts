@@ -94,10 +94,10 @@ export class ServerConnection {
   }
 
   #explained(error: Error): string | FailoverClientError {
-    // Node's type is wrong: the field is null unless the certificate is untrusted. A drill accepts such a certificate.
+    // Node's type is wrong: the field is null unless the certificate is untrusted.
     const isUntrusted =
       this.#socket instanceof TLSSocket && (this.#socket.authorizationError as unknown) !== null;
-    if (isUntrusted && this.endpoint.tls?.rejectUnauthorized !== false)
+    if (isUntrusted)
       return new FailoverClientError(
         'LS_CLI_MQTT_CERTIFICATE',
         failoverClientErrors.LS_CLI_MQTT_CERTIFICATE(this.endpoint.name, error.message.trim()),

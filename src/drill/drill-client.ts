@@ -73,6 +73,21 @@ export class DrillClient {
     return { acknowledged: this.#acknowledged.size, delivered };
   }
 
+  /** Waits until a message that is sent from now on is acknowledged and delivered. Returns null, or why none was. */
+  async roundTrip(timeoutMs: number): Promise<string | null> {
+    const [number, end] = [this.#sent + 1, performance.now() + timeoutMs];
+    while (!this.#acknowledged.has(number) || !this.#delivered.has(number)) {
+      if (this.failure !== '') return this.failure;
+      if (performance.now() > end)
+        return (
+          this.#client.whyNotConnected ??
+          `its messages are not ${this.#acknowledged.has(number) ? 'delivered' : 'acknowledged'}`
+        );
+      await sleep(TICK_MS);
+    }
+    return null;
+  }
+
   /** Returns the longest wait for an acknowledgement since the last call, in milliseconds. The current wait counts too. */
   takeGap(): number {
     const gap = Math.round(Math.max(this.#gap, performance.now() - this.#lastAt));

@@ -5,7 +5,7 @@
  * @module-tag integration
  */
 import { spawn } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
@@ -13,6 +13,7 @@ import { projectDirectory } from '../../src/profile/index.ts';
 import { freePort } from '../support/free-ports.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
+import { TestAuthority } from '../support/test-authority.ts';
 
 const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 
@@ -74,11 +75,41 @@ test('no server is killed that nothing would start again, and no drill begins on
   expect(await pair.state(active)).toBe('STANDALONE');
 });
 
-test("a drill reports the wait of a client that can't reach the other server", async () => {
+test("a drill fails and switches back if its client can't reach the other server", async () => {
   const { pair, active, passive } = await protectedPair();
-  const { output } = await pair.run('drill --on', active, ['--set', `peer.clientPort=${await freePort()}`]);
-  const [, waited] = /is active\. The test client waited (\d+) ms/.exec(output) ?? [];
-  // The drill publishes for a second before it reports.
-  expect(Number(waited), output).toBeGreaterThan(900);
-  expect(output.match(/.*has not reached.*/g)).toEqual([expect.stringContaining(`the ${passive}`)]);
+  const flags = ['--for', '8s', '--set', `peer.clientPort=${await freePort()}`];
+  const { code, output } = await pair.run('drill --on', active, flags);
+  expect(output).toMatch(new RegExp(`FAILED: .*could not use the ${passive} .*LS_CLI_DRILL_UNREACHED`));
+  expect(code).toBe(5);
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+  expect((await pair.run('log --on', active)).output).toMatch(/recorded a drill .*: failed/);
+});
+
+test('a drill verifies the certificate of each server', async () => {
+  const [authority, stranger] = [TestAuthority.create(), TestAuthority.create('Another')];
+  const [good, bad] = [authority.issueLocal(), stranger.issueLocal()];
+  const pair = await freshPair(['listeners.mqtt.enabled=false', 'listeners.mqtts.enabled=true']);
+  for (const name of BOTH) {
+    const { certificateFile, keyFile } = name === 'primary' ? good : bad;
+    pair.serverSettings[name].push(`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`);
+  }
+  await pair.startBoth();
+  await pair.run('switchover', 'primary', ['--to', 'primary']);
+  const before = await pair.waitUntilProtected();
+  const drill = (...flags: string[]) => pair.run('drill --on', 'primary', flags);
+  expect(await drill()).toMatchObject({
+    code: 5,
+    output: expect.stringMatching(/can't connect.*certificate/),
+  });
+  expect(await drill('--cafile', authority.certificateFile)).toMatchObject({
+    code: 5,
+    output: expect.stringMatching(/could not use the secondary .*certificate/),
+  });
+  expect(await pair.waitUntilProtected()).toEqual(before);
+  const both = join(pair.home, 'both.crt');
+  await writeFile(both, Buffer.concat([authority.certificate, stranger.certificate]));
+  expect(await drill('--ca-file', both)).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('PASSED'),
+  });
 });

@@ -1,22 +1,21 @@
 /**
  * Runs a drill: makes the other server active and switches back, while a test client publishes and counts messages.
- * The drill passes only if every acknowledged message was delivered, the pair is protected again, and the original
- * server is active again.
+ * The drill passes only if that client could use each server, every acknowledged message was delivered, the pair is
+ * protected again, and the original server is active again.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
-import { errorText, otherServer, type ServerName, decodeText } from '../../base/index.ts';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import { drillEndpoints } from './endpoints.ts';
 import { injectFailure, resumeFrozen, whyNotLocal, type DrillKind } from './inject-failure.ts';
 import { DRILL_TOPICS, drillLogin } from './login.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../errors.ts';
-import { endpointsOf } from '../messages/endpoints.ts';
+import { cliErrors, drillError } from '../errors.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
@@ -30,16 +29,21 @@ import { requireFeature } from '../../io/platform/index.ts';
 const POLL_MS = 50;
 /** Time to publish messages before and after each change. */
 const STEADY_MS = 1_000;
+/** Time for the test client to use a server that is active. It covers several attempts to connect. */
+const REACH_MS_MAX = 20_000;
 
 type DrillOptions = TargetOptions &
-  Readonly<{ on: ServerName; kill: boolean; freeze: boolean; for: number; cafile?: string }>;
+  Readonly<{ on: ServerName; kill: boolean; freeze: boolean; for: number; caFile?: string }>;
 
 export function addDrillCommand(program: Command): void {
   ownServerCommand(program, 'drill', 'test a takeover and the way back, and measure what clients notice')
     .option('--kill', 'kill the active server instead of the first switchover', false)
     .option('--freeze', 'freeze the active server instead of the first switchover', false)
     .option('--for <time>', 'timeout for each step, for example 60s or 5m', parseDuration, 120_000)
-    .option('--cafile <file>', "CA certificate to check the servers' certificates; not checked without it")
+    .option(
+      '--cafile, --ca-file <file>',
+      "authority of the servers' certificates; default: the pair's ca.crt, or the system's",
+    )
     .action(async (options: DrillOptions) => {
       if (options.kill || options.freeze) requireFeature('failureDrills', '--kill and --freeze');
       const profile = await profileOf(options.on, options, 'look');
@@ -48,9 +52,7 @@ export function addDrillCommand(program: Command): void {
         ...(options.freeze ? (['freeze'] as const) : []),
       ];
       const drill = new Drill(profile, options.for);
-      const authority =
-        options.cafile === undefined ? null : Buffer.from(decodeText(await readFile(options.cafile)));
-      const endpoints = endpointsFor(profile, authority);
+      const endpoints = await drillEndpoints(profile, options);
       const hasPassed = await drill.run(kinds.length === 0 ? ['switchover'] : kinds, endpoints);
       process.exitCode = exitCode(hasPassed ? 'done' : 'refused');
     });
@@ -63,6 +65,8 @@ class Drill {
   readonly #stepTimeoutMs: number;
   #isInterrupted = false;
   #gap = 0;
+  /** What has failed without ending the drill, which then still switches back. */
+  readonly #failures: string[] = [];
 
   constructor(profile: Profile, stepTimeoutMs: number) {
     this.#profile = profile;
@@ -85,18 +89,18 @@ class Drill {
       { endpoints, clientId: `lockstep-drill-${id}`, user: login.user },
       `${DRILL_TOPICS}/${id}`,
     );
-    let failure = '';
     try {
       const whyNot = await drillClient.start();
       if (whyNot !== null) throw drillError(`its test client can't connect: ${whyNot}`);
       await sleep(STEADY_MS);
-      for (const kind of kinds) await this.#takeOverAndSwitchBack(kind, first.server, drillClient);
+      for (const kind of kinds)
+        if (this.#failures.length === 0) await this.#takeOverAndSwitchBack(kind, first.server, drillClient);
       await sleep(STEADY_MS);
     } catch (error) {
-      failure = errorText(error);
+      this.#failures.push(errorText(error));
     }
     await drillClient.finish();
-    failure ||= drillClient.failure;
+    let failure = this.#failures.join('. ') || drillClient.failure;
     const { acknowledged, delivered } = drillClient.counts;
     if (failure === '' && delivered < acknowledged)
       failure = `${acknowledged - delivered} acknowledged messages were not delivered`;
@@ -114,32 +118,37 @@ class Drill {
     else injectFailure(serving, kind);
     try {
       await this.#waitUntil(other, `the ${other} is not active`, () => this.#serving(other));
-      const { acknowledged } = drillClient.counts;
-      await sleep(STEADY_MS);
-      this.#printGap(`${KIND_LABELS[kind]}: the ${other} is active`, drillClient);
+      await this.#measure(other, `${KIND_LABELS[kind]}: the ${other} is active`, drillClient);
       await this.#waitUntil(other, 'the pair is not protected again', () => this.#activeIfProtected(other));
-      // The drill does not fail for this, because a firewall may only keep the servers from each other's client ports.
-      if (drillClient.counts.acknowledged === acknowledged)
-        console.log(`The test client has not reached the ${other}. Check that your clients can.`);
     } finally {
       if (kind === 'freeze' && serving !== null) resumeFrozen(serving);
     }
     await this.#switchover(first);
     await this.#waitUntil(first, 'the pair is not protected again', () => this.#activeIfProtected(first));
-    await sleep(STEADY_MS);
-    this.#printGap(`Switchover: the ${first} is active again, and the pair is protected`, drillClient);
+    await this.#measure(
+      first,
+      `Switchover: the ${first} is active again, and the pair is protected`,
+      drillClient,
+    );
   }
 
-  #printGap(what: string, drillClient: DrillClient): void {
+  /** Checks that the test client can use `active`, and prints how long it has waited for that. */
+  async #measure(active: ServerName, what: string, drillClient: DrillClient): Promise<void> {
+    const hadGivenUp = drillClient.failure !== '';
+    const why = await drillClient.roundTrip(Math.min(this.#stepTimeoutMs, REACH_MS_MAX));
+    await sleep(STEADY_MS);
     const gap = drillClient.takeGap();
     this.#gap = Math.max(this.#gap, gap);
-    console.log(`${what}. The test client waited ${gap} ms.`);
+    console.log(`${what}. The test client ${why === null ? `waited ${gap} ms` : 'has not reached it'}.`);
+    if (why !== null && !hadGivenUp) this.#failures.push(cliErrors.LS_CLI_DRILL_UNREACHED(active, why));
   }
 
   async #switchover(to: ServerName): Promise<void> {
     const client = to === this.#profile.server ? this.#peer : this.#own;
     const report = await client.post('/switchover', { why: 'a drill' });
     if (report.kind !== 'done') throw new Error(`the switchover to the ${to}: ${report.why}`);
+    if (report.stuckServices !== undefined)
+      this.#failures.push(cliErrors.LS_CLI_SERVICES_STUCK(report.stuckServices));
   }
 
   async #waitUntil(
@@ -191,19 +200,3 @@ const KIND_LABELS: Readonly<Record<DrillKind, string>> = {
   kill: 'Killed',
   freeze: 'Frozen',
 };
-
-/** `authority`: null to accept any certificate. */
-function endpointsFor(profile: Profile, authority: Buffer | null): ServerEndpoint[] {
-  const endpoints = endpointsOf(
-    profile,
-    authority === null ? { rejectUnauthorized: false } : { ca: authority },
-  );
-  if (endpoints === null)
-    throw drillError('its test client needs MQTT over TCP or TLS, but neither listener is enabled');
-  if (!profile.listeners.mqtt.enabled && profile.tls.clientCertificates === 'required')
-    throw drillError('its test client has no certificate, but tls.clientCertificates is required');
-  return endpoints;
-}
-
-const drillError = (why: string): CliError =>
-  new CliError('LS_CLI_DRILL', cliErrors.LS_CLI_DRILL(why), exitCode('refused'));

@@ -6,8 +6,7 @@ import { LIST_MS_MAX } from '../../admin/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { networkListenerKey, type Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, type AccessChange } from '../access/active-server.ts';
-import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../errors.ts';
+import { drillError } from '../errors.ts';
 import { clientsOf } from '../target-options.ts';
 
 const USER = 'lockstep-drill';
@@ -52,6 +51,3 @@ export async function drillLogin(profile: Profile): Promise<DrillLogin> {
     },
   };
 }
-
-const drillError = (why: string): CliError =>
-  new CliError('LS_CLI_DRILL', cliErrors.LS_CLI_DRILL(why), exitCode('refused'));

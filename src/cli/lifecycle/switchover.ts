@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { serversOf } from '../access/servers.ts';
+import { cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { pairStatus } from '../status/status.ts';
 import { serverCommand, parseServerName, type TargetOptions } from '../target-options.ts';
@@ -31,10 +32,9 @@ export function addSwitchoverCommand(program: Command): void {
       });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active; clients waited ${report.clientsWaitedMs} ms`);
-        if (report.stuckServices !== undefined)
-          console.log(
-            `These services are not running, because they could not be stopped on the other server: ${report.stuckServices.join(', ')}`,
-          );
+        if (report.stuckServices === undefined) return;
+        console.error(cliErrors.LS_CLI_SERVICES_STUCK(report.stuckServices));
+        process.exitCode = exitCode('refused');
       } else if (await isTargetActive()) {
         // Another operator has requested the same switchover.
         console.log(`${options.to} is now active`);

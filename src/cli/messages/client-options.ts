@@ -162,7 +162,9 @@ async function endpointsFor(flags: ClientFlags): Promise<ServerEndpoint[]> {
   return endpoints;
 }
 
-async function endpointsInProfile(flags: ClientFlags, wantsTls: boolean): Promise<ServerEndpoint[]> {
+type EndpointFlags = TargetOptions & Pick<ClientFlags, 'on' | 'caFile' | 'certFile' | 'keyFile'>;
+
+export async function endpointsInProfile(flags: EndpointFlags, wantsTls: boolean): Promise<ServerEndpoint[]> {
   const profile = await profileOf(flags.on, flags, 'look');
   const ofPair = join(dirname(profileFile(flags.on, flags)), '..', 'ca.crt');
   const caFile = flags.caFile ?? (existsSync(ofPair) ? ofPair : '');
@@ -173,7 +175,7 @@ async function endpointsInProfile(flags: ClientFlags, wantsTls: boolean): Promis
   return endpoints;
 }
 
-async function tlsFor({ certFile, keyFile }: ClientFlags, caFile: string): Promise<ConnectionOptions> {
+async function tlsFor({ certFile, keyFile }: EndpointFlags, caFile: string): Promise<ConnectionOptions> {
   const ca = await asUsageError('--ca-file', () => authoritiesIn(caFile));
   if (certFile === undefined && keyFile === undefined) return { ca };
   return asUsageError('the client certificate', async () => {
