@@ -30,6 +30,10 @@ const pairSeedSchema = z.strictObject({
       .regex(/^short$/)
       .optional(),
     ...byJmsProtocol(() => z.string().regex(/^yes$/).optional()),
+    away: z
+      .string()
+      .regex(/^\d+ [a-z]+$/)
+      .optional(),
   }),
   secret: z.string(),
   /** Added to each default port. Absent if it is 0. */
@@ -183,6 +187,7 @@ function profileOf(
       ),
     },
     ...(tls === null ? {} : { tls: certificatePaths(server, directory) }),
+    ...(answers.away === undefined ? {} : { mqtt: { sessionExpiryMax: answers.away } }),
     // TLS protects the password, and clients with Cyrus SASL would choose SCRAM and fail.
     ...(tls !== null && answers.amqp === 'yes' ? { amqp: { saslMechanisms: 'PLAIN' } } : {}),
     access: { anonymous: 'deny' },

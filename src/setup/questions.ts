@@ -5,12 +5,22 @@
  */
 import { isIP } from 'node:net';
 import { resolve, isAbsolute } from 'node:path';
-import { parseYesNo, SERVERS, JMS_PROTOCOLS, PROTOCOLS } from '../base/index.ts';
+import {
+  monthsIn,
+  parseQuantity,
+  parseYesNo,
+  profileTimeText,
+  TIME_UNITS,
+  SERVERS,
+  JMS_PROTOCOLS,
+  PROTOCOLS,
+} from '../base/index.ts';
 import {
   parseHostAndPort,
   hostAndPortText,
   parseHost,
   isLoopbackHost,
+  profileOptions,
   WITNESS_PORT,
 } from '../profile/index.ts';
 import { floatingFrom } from './floating-address.ts';
@@ -29,6 +39,7 @@ export const FLAGS = [
   'floating',
   'timeouts',
   ...JMS_PROTOCOLS,
+  'away',
 ] as const;
 export type Flag = (typeof FLAGS)[number];
 
@@ -38,8 +49,11 @@ export const OPTIONAL_FLAGS = [
   'floating',
   'timeouts',
   ...JMS_PROTOCOLS,
+  'away',
 ] as const satisfies readonly Flag[];
 type OptionalFlag = (typeof OPTIONAL_FLAGS)[number];
+
+const FOREVER = 'forever';
 
 /** Such a name is safe as that of a file and of a systemd unit. */
 export const PAIR_NAME = /^[A-Za-z0-9][\w.-]{0,39}$/;
@@ -228,7 +242,34 @@ export const questions: readonly InitQuestion[] = [
     isExtra: true,
     read: yesOrNo,
   })),
+  // New questions come last, so that a script that types the earlier answers still works.
+  {
+    flag: 'away',
+    text: 'Time for which an MQTT device may stay away: forever, or for example 30d. After that time, its session is deleted with the messages that wait for it. With forever, they wait on the disk until the device is back or you end its session.',
+    defaultAnswer: () => FOREVER,
+    isAlwaysAsked: true,
+    isExtra: true,
+    read: awayFrom,
+  },
 ];
+
+/** Returns `FOREVER`, or the time as a profile has it. */
+function awayFrom(typed: string): string {
+  if (/^for ?ever$/i.test(typed.trim())) return FOREVER;
+  if (monthsIn(typed) !== null)
+    throw new Error('M can mean minutes or months. Write min, or days such as 90d');
+  // A number without a unit would be a guess at when messages are deleted.
+  const [ms = NaN, ...others] = parseQuantity(typed, TIME_UNITS, NaN);
+  const seconds = ms / 1_000;
+  if (
+    others.length > 0 ||
+    !Number.isInteger(seconds) ||
+    seconds < 1 ||
+    seconds > profileOptions.mqtt.sessionExpiryMax.max
+  )
+    throw new Error(`found "${typed.trim()}", expected forever, or a time with its unit, such as 12h or 30d`);
+  return profileTimeText(ms);
+}
 
 /** Checks the address of a server, at which it must listen and the other server must find it. */
 export async function serverFrom(typed: string, machine: Machine): Promise<string> {

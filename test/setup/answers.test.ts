@@ -142,6 +142,7 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
     'amqp',
     'openwire',
     'stomp',
+    'away',
   ]);
   expect(answers).toMatchObject({
     secondary: 'srv-c',
@@ -150,6 +151,19 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
     share: '/mnt/lock',
     tls: 'no',
   });
+});
+
+test('a device may stay away for ever, unless a time with a unit is given', async () => {
+  const away = async (typed: string) => (await answered({ ...ENOUGH, away: typed })).away;
+  expect(await answered(ENOUGH)).not.toHaveProperty('away');
+  expect(await Promise.all(['forever', 'For ever', '30d', '36 hours'].map(away))).toEqual([
+    undefined,
+    undefined,
+    '30 d',
+    '36 h',
+  ]);
+  for (const typed of ['30', '0', '0d', '3M', '500ms', 'never', '99999d'])
+    await expect(away(typed), typed).rejects.toThrow('--away: ');
 });
 
 test('what the other machine is given must hold there, too', async () => {

@@ -188,3 +188,18 @@ test('certificates and keys of another authority are never replaced, and then no
   await rm(key ?? '');
   expect(await renewedCertificateFiles(at.directory, await profilesIn(at))).toHaveLength(4);
 });
+
+test.each([
+  [{}, 2 ** 32 - 1],
+  [{ away: '30 d' }, 30 * 86_400],
+])('with %j, both machines keep a session for %i s', async (more, seconds) => {
+  for (const server of ['primary', 'secondary'] as const) {
+    const where = await place();
+    const seed = newPair(answersWith(where.share, { tls: 'no', ...more })).for[server];
+    await writeNewFiles(filesFor(parseSeedFile('seed', seedFileText(seed)), where), where);
+    expect(Object.values(await profilesIn(where)).map(({ mqtt }) => mqtt.sessionExpiryMax)).toEqual([
+      seconds,
+      seconds,
+    ]);
+  }
+});
