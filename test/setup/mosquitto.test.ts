@@ -49,7 +49,9 @@ test('listeners, certificates and limits have the meaning that they had, also fr
       'max_packet_size 2097152\nmax_queued_messages 0\npersistent_client_expiration 14d\nsys_interval 30\nretain_available false\nallow_zero_length_clientid false\n',
     'conf.d/limits.conf.bak': 'max_packet_size 1\n',
   });
-  expect(notes).toEqual([]);
+  expect(notes).toEqual([
+    expect.stringMatching(/limits.conf:3: .*sessionExpiryMax, so .* loses its session/),
+  ]);
   expect(listeners).toEqual({
     mqtt: { enabled: false },
     mqtts: { enabled: true, host: '::', port: 8883 },
@@ -64,7 +66,6 @@ test('listeners, certificates and limits have the meaning that they had, also fr
     },
     mqtt: {
       packetSizeMax: 2_097_152,
-      queueMessagesMax: 100_000_000,
       sessionExpiryMax: 14 * 86_400,
       sysInterval: 30_000,
       retainAvailable: false,
@@ -403,4 +404,18 @@ test('the notes name each user to whom a pattern with %u does not apply', async 
   ]);
   expect(await notesFor('pattern read up/%u\n')).toEqual([expect.stringContaining(': "press/a1", "b+b". ')]);
   expect(await notesFor('pattern read up/%c\n')).toEqual([]);
+});
+
+test.each([
+  ['', undefined],
+  ['max_queued_messages 0\nmax_queued_bytes 0', undefined],
+  ['max_queued_messages 50\nmax_queued_messages 0', undefined],
+  ['max_queued_messages 50', { queueMessagesMax: 50, queueWhenFull: 'dropOldest' }],
+  ['max_queued_bytes 2000000', { queueSizeMax: 2_000_000, queueWhenFull: 'dropOldest' }],
+])('a session drops messages only if the file has a limit, and a note says so: %j', async (conf, mqtt) => {
+  const { sections, notes } = await taken({ 'mosquitto.conf': `${conf}\n` });
+  expect(sections['mqtt']).toEqual(mqtt);
+  expect(notes.filter((note) => /dropOldest, so .* loses/.test(note))).toHaveLength(
+    mqtt === undefined ? 0 : 1,
+  );
 });

@@ -68,6 +68,14 @@ async function fromActiveMq(conf: string, options: ImportOptions): Promise<void>
   });
 }
 
+/** What applies if the import has not set this key of the section mqtt. */
+const MOSQUITTO_DEFAULTS = {
+  packetSizeMax:
+    'Mosquitto accepted messages of any size. The pair accepts up to 1 MiB; to change this, set mqtt.packetSizeMax.',
+  queueWhenFull:
+    "The file sets no limit for a client's queue, so the import has added none. By default, the pair keeps queued messages on its disks, and refuses new ones when they are full.",
+};
+
 async function fromMosquitto(conf: string, options: ImportOptions): Promise<void> {
   const imported = await importMosquittoConf(resolve(conf)).catch((error: unknown) => {
     throw new SetupError('LS_SETUP_MOSQUITTO', setupErrors.LS_SETUP_MOSQUITTO(errorText(error)));
@@ -77,12 +85,9 @@ async function fromMosquitto(conf: string, options: ImportOptions): Promise<void
     conf,
     files: [],
     notes: imported.notes.map(({ where, text }) => `${where}: ${text}`),
-    remarks:
-      imported.sections['mqtt']?.['packetSizeMax'] === undefined
-        ? [
-            'Mosquitto accepted messages of any size. The pair accepts up to 1 MiB; to change this, set mqtt.packetSizeMax.',
-          ]
-        : [],
+    remarks: Object.entries(MOSQUITTO_DEFAULTS).flatMap(([key, text]) =>
+      imported.sections['mqtt']?.[key] === undefined ? [text] : [],
+    ),
   });
 }
 

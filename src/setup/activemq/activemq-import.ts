@@ -88,9 +88,11 @@ function importBroker(context: ImportContext): void {
       sessionExpiryMax: Math.min(profileOptions.mqtt.sessionExpiryMax.max, Math.ceil(offlineMs / 1_000)),
     });
   broker.note(
-    'translated',
+    offlineMs > 0 ? 'loss' : 'translated',
     'offlineDurableSubscriberTimeout',
-    offlineMs > 0 ? 'mqtt.sessionExpiryMax' : 'durable subscriptions stay until they are deleted',
+    offlineMs > 0
+      ? 'a subscriber that stays away longer loses its subscription with its messages (mqtt.sessionExpiryMax)'
+      : 'durable subscriptions stay until they are deleted',
   );
   if (broker.flag('schedulerSupport') === true)
     broker.note(

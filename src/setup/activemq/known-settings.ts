@@ -63,12 +63,12 @@ export const ELEMENTS: readonly Row[] = [
   [
     'differs',
     'pendingMessageLimitStrategy messageEvictionStrategy',
-    'a slow subscriber that is not durable loses its oldest messages at the limits mqtt.queueMessagesMax and mqtt.localQueuesSizeMax instead',
+    'the pair skips no message for a slow subscriber. One that is not durable is disconnected at mqtt.localQueuesSizeMax instead',
   ],
   [
     'differs',
     'slowConsumerStrategy',
-    'the pair does not disconnect a slow consumer that still responds. Use an alert (docs/operate/alerts.md)',
+    'the pair does not disconnect a slow consumer of a queue or durable subscription that still responds. Use an alert (docs/operate/alerts.md)',
   ],
   [
     'differs',

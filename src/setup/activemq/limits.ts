@@ -66,7 +66,7 @@ export const REPORTED_LIMITS: readonly Row[] = [
   },
   {
     limits: ['mqtt.queueMessagesMax', 'mqtt.queueSizeMax', 'mqtt.backlogSizeMax'],
-    text: `an MQTT session keeps ${countText(mqtt.queueMessagesMax.default)} messages or ${size(mqtt.queueSizeMax.default)} (mqtt.queue…Max). A subscriber that is ${size(mqtt.backlogSizeMax.default)} behind loses messages with QoS 0 (mqtt.backlogSizeMax)`,
+    text: `an MQTT session keeps its messages on the disk, and refuses further ones when it is full (mqtt.queue…Max). A subscriber that is ${size(mqtt.backlogSizeMax.default)} behind loses messages with QoS 0 (mqtt.backlogSizeMax)`,
     isForMqtt: true,
   },
 ];

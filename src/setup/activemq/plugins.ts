@@ -88,9 +88,9 @@ function importTimeToLive(context: ImportContext, plugin: Element): void {
   if (ms > 0) {
     context.set('queueSettings', { '*': { timeToLive: profileTimeText(ms) } });
     plugin.note(
-      'translated',
+      'loss',
       'zeroExpirationOverride',
-      `timeToLive: ${profileTimeText(ms)} in queueSettings`,
+      `a message without an expiry now gets one, timeToLive: ${profileTimeText(ms)} in queueSettings`,
     );
   }
   if (ceiling > 0)

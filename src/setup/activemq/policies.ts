@@ -5,7 +5,6 @@ import type { ImportContext } from './context.ts';
 import { patternsOf, queuePatternsOf } from './destinations.ts';
 import type { Element } from './element.ts';
 
-const STORE_BYTES_DEFAULT = 100 * 1024 ** 3;
 const INACTIVE_MS_DEFAULT = 60_000;
 const SUBSCRIPTIONS = 'subscription#*';
 
@@ -77,7 +76,7 @@ export function importPolicies(context: ImportContext): void {
     if (!element.children.some(({ name }) => name === 'pendingMessageLimitStrategy'))
       element.remark(
         'loss',
-        `ActiveMQ dropped nothing for a slow subscriber of a topic. If it is not durable, the pair drops its oldest messages above mqtt.localQueuesSizeMax (${profileSizeText(profileOptions.mqtt.localQueuesSizeMax.default)} for all of them) or mqtt.queueMessagesMax. Make it durable, or raise these`,
+        `ActiveMQ kept everything for a slow subscriber of a topic. If it is not durable, the pair disconnects it above mqtt.localQueuesSizeMax (${profileSizeText(profileOptions.mqtt.localQueuesSizeMax.default)} for all of them), and its messages end with it. Make it durable, or raise that limit`,
       );
   importDeletion(context, [ofQueues, ...byPattern.queue.values()]);
   broker.note(
@@ -95,8 +94,8 @@ function discardsDeadLetters(context: ImportContext): boolean {
   if (plugin === undefined) return false;
   const dropsAll = plugin.flag('dropAll') !== false;
   plugin.close(
-    'differs',
-    `the pair keeps ${dropsAll ? 'failed messages' : 'failed and expired messages'} as dead letters. To limit them, set messagesMax and whenFull: dropOldest for their dead-letter queues in queueSettings`,
+    dropsAll ? 'loss' : 'differs',
+    `${dropsAll ? 'expired messages are dropped (whenExpired: drop), but ' : ''}the pair keeps ${dropsAll ? 'failed messages' : 'failed and expired messages'} as dead letters. To limit them, set messagesMax and whenFull: dropOldest for their dead-letter queues in queueSettings`,
   );
   return dropsAll;
 }
@@ -137,14 +136,16 @@ function prefetchMaxOf(entry: Element): number {
 function deadLettersOf(strategy: Element): DeadLetters {
   if (strategy.name === 'discarding') {
     strategy.close(
-      'differs',
-      'expired messages are dropped, but failed ones are kept in DLQ.<queue>. To limit them, set messagesMax for DLQ.* in queueSettings',
+      'loss',
+      'expired messages are dropped (whenExpired: drop), but failed ones are kept in DLQ.<queue>. To limit them, set messagesMax and whenFull: dropOldest for DLQ.* in queueSettings',
     );
     return DISCARDED;
   }
   if (!strategy.name.endsWith('DeadLetterStrategy')) return SHARED;
   const whenExpired = strategy.flag('processExpired') === false ? 'drop' : 'deadLetter';
-  strategy.note('translated', 'processExpired', `whenExpired: ${whenExpired}`);
+  if (whenExpired === 'drop')
+    strategy.note('loss', 'processExpired', 'expired messages are dropped (whenExpired: drop)');
+  else strategy.note('translated', 'processExpired', `whenExpired: ${whenExpired}`);
   const name = deadLetterQueueIn(strategy);
   if (name === null) {
     strategy.remark(
@@ -207,18 +208,20 @@ function patternSettings(policies: ReadonlyMap<string, Policy>, ofAll: Policy): 
   return Object.fromEntries(settings);
 }
 
-/** ActiveMQ limits only its whole store, so any one queue could fill that. */
+/** ActiveMQ limits only its whole store, so any one queue could fill that. Its default limit is not imported. */
 function storeLimits({ broker }: ImportContext): Readonly<{ sizeMax: string; messagesMax: number }> {
   const [usage] = broker.all('systemUsage', 'systemUsage', 'storeUsage', 'storeUsage');
   const { sizeMax, messagesMax } = QUEUE_SETTINGS;
-  const limit = usage?.number('limit') ?? STORE_BYTES_DEFAULT;
+  const limit = usage?.number('limit') ?? 0;
   const size = profileSizeText(
     limit <= 0 ? sizeMax.max : Math.max(sizeMax.min, Math.min(sizeMax.max, limit)),
   );
   (usage ?? broker).note(
     'differs',
     usage === undefined ? 'storeUsage' : 'limit',
-    `the limit of the store became that of each queue, sizeMax: ${size} in queueSettings. Together, queues are limited only by the disk`,
+    limit <= 0
+      ? 'the file sets no limit for the store, so queues are limited only by the disk'
+      : `the limit of the store became that of each queue, sizeMax: ${size} in queueSettings. A full queue refuses messages. Together, queues are limited only by the disk`,
   );
   return { sizeMax: size, messagesMax: messagesMax.max };
 }

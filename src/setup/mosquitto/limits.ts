@@ -15,6 +15,9 @@ const count = (value: string): number | null => (/^\d+$/.test(value) ? Number(va
 /** Converts 0, which means no limit, to a number that is never reached. */
 const orNone = (value: string): number | null => (value === '0' ? Infinity : count(value));
 
+/** Mosquitto drops messages above these, so a file that has one states that policy. 0 means no limit. */
+const QUEUE_LIMITS = new Set(['max_queued_messages', 'max_queued_bytes']);
+
 const DAY = 86_400;
 const PERIODS: Readonly<Record<string, number>> = {
   s: 1,
@@ -68,14 +71,15 @@ export function importLimits(
   settings: readonly MosquittoSetting[],
   listeners: readonly MosquittoListener[],
 ): {
-  values: Record<string, number | boolean>;
+  values: Record<string, number | boolean | string>;
   known: ReadonlySet<string>;
   notes: ImportNote[];
 } {
-  const values: Record<string, number | boolean> = {};
+  const values: Record<string, number | boolean | string> = {};
   const notes: ImportNote[] = [];
-  const bounds = new Map<string, Readonly<{ option: string; clamped: number }>>();
-  for (const { key, value, where } of settings) {
+  const bounds = new Map<string, Readonly<{ option: string; clamped: number; setting: MosquittoSetting }>>();
+  for (const setting of settings) {
+    const { key, value, where } = setting;
     if (OF_LISTENER.has(key) && listeners.some((listener) => settingValue(listener, key) !== value)) {
       const text = `${key} ${value} did not apply to every listener, but limits in a pair always do, so it was left out`;
       notes.push({ where, text });
@@ -92,16 +96,35 @@ export function importLimits(
       notes.push({ where, text: `not understood: ${key} ${value}` });
       continue;
     }
+    if (wanted === Infinity && QUEUE_LIMITS.has(key)) {
+      bounds.delete(key);
+      continue;
+    }
     const clamped = Math.min(option.max, Math.max(option.min, wanted));
     if (clamped !== wanted && wanted !== Infinity)
       notes.push({
         where,
         text: `${key} ${value} became mqtt.${limit.option}: ${clamped}, the closest allowed value`,
       });
-    bounds.set(key, { option: limit.option, clamped });
+    bounds.set(key, { option: limit.option, clamped, setting });
   }
   // Two settings may limit the same option.
   for (const { option, clamped } of bounds.values())
     values[option] = Math.min(clamped, Number(values[option] ?? Infinity));
+  for (const { option, setting } of bounds.values()) {
+    const { key, value, where } = setting;
+    const stated = `${key} ${value} became mqtt.${option}`;
+    if (QUEUE_LIMITS.has(key)) {
+      values['queueWhenFull'] = 'dropOldest';
+      notes.push({
+        where,
+        text: `${stated} with mqtt.queueWhenFull: dropOldest, so a full session loses acknowledged messages: its oldest, whereas Mosquitto dropped the newest. To keep them all, remove these keys from both profiles`,
+      });
+    } else if (option === 'sessionExpiryMax')
+      notes.push({
+        where,
+        text: `${stated}, so a client that stays away longer loses its session with its messages. To keep them, remove that key from both profiles`,
+      });
+  }
   return { values, known: new Set([...Object.keys(LIMITS), ...Object.keys(FLAGS)]), notes };
 }

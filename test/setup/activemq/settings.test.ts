@@ -18,7 +18,7 @@ test("a broker without settings gets ActiveMQ's defaults", async () => {
   const { sections, access, rights } = await imported(
     connectorsXml('tcp://0.0.0.0:1?wireFormat.maxFrameSize=1048576'),
   );
-  const limits = { sizeMax: '100 GiB', messagesMax: 4_000_000_000 };
+  const limits = { sizeMax: '100000 GiB', messagesMax: 4_000_000_000 };
   expect(sections).toEqual({
     access: {
       anonymous: 'allow',
@@ -67,6 +67,31 @@ test('a slow subscriber is a possible loss unless ActiveMQ dropped its messages 
     /:4: .*slow subscriber/,
   );
 });
+
+const SLOW = '<policyEntry topic=">"><pendingMessageLimitStrategy/></policyEntry>';
+const strategyXml = (inside: string): string =>
+  policiesXml(
+    `${SLOW}<policyEntry queue=">"><deadLetterStrategy>${inside}</deadLetterStrategy></policyEntry>`,
+  );
+const pluginXml = (inside: string): string => `${policiesXml(SLOW)}<plugins>${inside}</plugins>`;
+
+test.each([
+  [strategyXml('<sharedDeadLetterStrategy/>'), '', []],
+  [strategyXml('<sharedDeadLetterStrategy processExpired="false"/>'), '', ['whenExpired']],
+  [strategyXml('<discarding/>'), '', ['whenExpired']],
+  [pluginXml('<discardingDLQBrokerPlugin/>'), '', ['whenExpired']],
+  [pluginXml('<discardingDLQBrokerPlugin dropAll="false"/>'), '', []],
+  [pluginXml('<timeStampingBrokerPlugin zeroExpirationOverride="60000"/>'), '', ['timeToLive']],
+  [policiesXml(SLOW), 'offlineDurableSubscriberTimeout="60000"', ['sessionExpiryMax']],
+])(
+  'only a policy that the file states drops messages, and it is among the losses: %#',
+  async (inside, attributes, keys) => {
+    const { sections, losses } = await imported(inside, attributes);
+    const dropping = /\w+(?=":"drop)|timeToLive|ageMax|\w+ExpiryMax/g;
+    expect([...new Set(JSON.stringify(sections).match(dropping))]).toEqual(keys);
+    for (const key of keys) expect(losses).toContain(key);
+  },
+);
 
 test('the report says what the move will lack', async () => {
   const lacks = async (uri: string, queue: string): Promise<string[]> => {
@@ -292,7 +317,7 @@ test('the report starts with losses and permissions, has the line of each unknow
     'Other differences:',
     'The same for every site:',
   ]);
-  expect(report.differences[1]).toMatch(/^ {2}activemq.xml:2: broker: ActiveMQ dropped nothing/);
+  expect(report.differences[1]).toMatch(/^ {2}activemq.xml:2: broker: ActiveMQ kept everything/);
   expect(unknown.match(/:\d+: \w+/g)).toEqual([':2: schedulerSupport', ':4: novel', ':4: novelty']);
   expect(report.whole).not.toContain('hunter2');
 });
