@@ -77,14 +77,18 @@ export const cliErrors = {
   ...taskStops,
   LS_CLI_FILE_THERE: (file: string) =>
     `${file} was not written, because a file with that name exists and does not come from this command. Choose another name, or move the file`,
+  LS_CLI_BACKUP_BEHIND: (server: string, file: string) =>
+    `${file} may be missing acknowledged messages, because the ${server} is neither active nor in sync, and no other server was reached that is. Run lockstep to see what to do, and then make another backup`,
+  LS_CLI_SERVICE_STATE: (name: string, done: string, states: readonly string[]) =>
+    `the command was accepted, but ${name} has not ${done}: ${states.join('; ') || 'it is in no profile any more'}. The log of that server shows more`,
   LS_CLI_BACKUP_READ: (file: string, why: string) =>
     `no backup was made, because ${file} can't be added to it: ${why}. --with-profiles must run as a user who can read all files of the pair, for example root`,
   LS_CLI_BACKUP_ONE: (server: string, file: string) =>
-    `The ${server} can't be rebuilt from this backup, because ${file} is missing or has errors. Copy it to this machine and run lockstep profiles check, or also make such a backup on the ${server}. [LS_CLI_BACKUP_ONE]`,
+    `The ${server} can't be rebuilt from this backup, because ${file} is missing or has errors. Copy it to this machine and run lockstep profiles check, or make a backup with --own-machine on each machine. [LS_CLI_BACKUP_ONE]`,
   LS_CLI_BACKUP_EDITED: (first: string) =>
     `The backup has the profiles as they are saved, and a pair would not start with them. Run lockstep profiles check, correct them, and make another backup. The first error is: ${first} [LS_CLI_BACKUP_EDITED]`,
   LS_CLI_BACKUP_MISSING: (server: string, files: readonly string[]) =>
-    `The ${server} needs files that this machine does not have: ${files.join(', ')}. Save them separately, or also make such a backup on the machine that has them. [LS_CLI_BACKUP_MISSING]`,
+    `The ${server} needs files that this machine does not have: ${files.join(', ')}. Provide them. If they are only on the other machine, make a backup with --own-machine on each. [LS_CLI_BACKUP_MISSING]`,
   LS_CLI_REBUILD: (why: string) => `nothing was changed: ${why}`,
   LS_CLI_RUNS: (server: string) =>
     `nothing was changed, because the ${server} is running. Stop both servers first: lockstep stop primary, lockstep stop secondary`,

@@ -1,7 +1,7 @@
 /** Finds out whether a server is active after the other one has stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isServing, TooOldError, type ServerStatus } from '../admin/index.ts';
-import { otherServer } from '../base/index.ts';
+import { otherServer, type ServerName } from '../base/index.ts';
 import { obstacleOf } from '../core/verdict/index.ts';
 import type { Profile } from '../profile/index.ts';
 import type { ReachedPair } from './access/servers.ts';
@@ -16,13 +16,27 @@ const POLL_MS = 100;
 /** A server that refuses this profile's secret must not prevent the stop of the other one. */
 export const statusOf = (peer: ServerClient): Promise<ServerStatus | null> => peer.status().catch(() => null);
 
+/** `isInactive`: the other server has answered that it is not active. */
+type Remaining = Readonly<{ text: string; isInactive: boolean }>;
+
 /** `server` has stopped, and `before` is its last status. */
 export async function describeRemainingServer(
   { server, peer, profile }: ReachedPair,
   before: ServerStatus | null,
-): Promise<string> {
-  const other = otherServer(server);
+): Promise<Remaining> {
   const status = await settledStatus(peer, profile?.timing);
+  return {
+    text: remainingText(otherServer(server), peer, status, before),
+    isInactive: status !== null && !(status instanceof TooOldError) && !isServing(status),
+  };
+}
+
+function remainingText(
+  other: ServerName,
+  peer: ServerClient,
+  status: ServerStatus | TooOldError | null,
+  before: ServerStatus | null,
+): string {
   if (status instanceof TooOldError) return `${other} is still running, with release ${status.release}`;
   if (status !== null) {
     if (isServing(status)) return `${other} is active (${status.state})`;

@@ -21,8 +21,10 @@ for (const name of SHORTENED)
     { tags: name.includes('crash') ? [] : ['slow'] },
     async () => {
       const program = explore(name, '--states', '4000');
-      expect(await program.ended, program.lines.join('\n')).toBe(0);
-      expect(program.lines.at(-1)).toBe('Everything holds.');
+      const [code, [result = '']] = [await program.ended, program.lines];
+      const isWhole = result.includes('all there are');
+      expect(code, program.lines.join('\n')).toBe(isWhole ? 0 : 5);
+      expect(program.lines.at(-1)).toMatch(isWhole ? /^Everything holds\.$/ : /^Not finished: /);
     },
   );
 

@@ -76,9 +76,10 @@ test('both servers wait and say why, an operator cuts the journal, and salvage h
   expect(await browse()).toEqual(['first']);
   for (const name of SERVERS) {
     expect((await pair.run('salvage list', name)).output).toMatch(/2 messages +whole store, acknowledged/);
-    expect((await pair.run('salvage send', name, ['1', '--yes'])).output).toContain(
-      '1 message has met a bug',
-    );
+    expect(await pair.run('salvage send', name, ['1', '--yes'])).toMatchObject({
+      code: 5,
+      output: expect.stringContaining('1 message has met a bug'),
+    });
   }
   expect(await browse()).toEqual(['first', 'last']);
 

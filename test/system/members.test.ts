@@ -134,7 +134,9 @@ test(
       const turn = last(await scan.runs());
       return turn !== undefined && turn.server !== owner ? turn : null;
     });
-    expect((await pair.run('service stop scan --on', 'primary')).output).toBe('stopped scan');
+    expect((await pair.run('service stop scan --on', 'primary')).output).toMatch(
+      /^asked the members to stop scan/,
+    );
     await scan.waitForSilence(moved.server, moved.token);
     await pair.until('it is off', async () =>
       (await members.run(moved.server, 'service list')).output.includes('stopped (by') ? true : null,

@@ -47,12 +47,12 @@ test('both machines are rebuilt from a backup, with TLS, users, operators, messa
   expect(await first.lockstep('backup', '--with-profiles', '--output', backup)).toContain('contains secrets');
   expect((await stat(backup)).mode & 0o077).toBe(0);
   const authority = await readFile(join(first.directory, 'ca.crt'), 'utf8');
-  // A typing error that is not applied blocks no backup, and gets a warning.
+  // A typing error that is not applied fails the command, which still writes the backup.
   await appendFile(join(first.directory, 'primary/peer.yaml'), 'journal: { retian: 1 }\n');
   const edited = spawnSync(process.execPath, [MAIN, 'backup', '--with-profiles'], {
     ...{ cwd: root, env: { ...process.env, XDG_CONFIG_HOME: join(root, 'a') }, encoding: 'utf8' },
   });
-  expect([edited.status, edited.stderr]).toEqual([0, expect.stringContaining('LS_CLI_BACKUP_EDITED')]);
+  expect([edited.status, edited.stderr]).toEqual([5, expect.stringContaining('LS_CLI_BACKUP_EDITED')]);
   expect(edited.stdout).toMatch(/^\S+-with-profiles\.backup: /);
 
   for (const server of servers) server.kill('SIGKILL');

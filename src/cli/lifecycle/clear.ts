@@ -17,6 +17,12 @@ import { clientsOf, profileOf, requestFor, serverCommand, type TargetOptions } f
 import { requirePhrase } from '../terminal/confirm.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 
+const DOUBTS = {
+  away: 'is not active',
+  damaged: 'has a damaged store',
+  'not checked': 'could not check its store',
+} as const;
+
 const say = (text: string): void => console.log(wrapLines(text).join('\n'));
 
 export function addClearCommand(program: Command): void {
@@ -35,9 +41,10 @@ export function addClearCommand(program: Command): void {
         `This clears the store of the ${server} in ${path}: all messages, queues and sessions. Users, rules and operators go too.`,
       );
       if (isCopied) say(`Checking the store of the ${other}, which will be the only one.`);
-      if (!isCopied || (await checkStore(other, clientsOf(profile).peer)).result === 'damaged') {
+      const found = isCopied ? (await checkStore(other, clientsOf(profile).peer)).result : 'away';
+      if (found !== 'whole') {
         say(
-          `The ${other} ${isCopied ? 'has a damaged store' : 'is not active'}, so it may be missing some of that. If you clear it too, both start as an empty pair.`,
+          `The ${other} ${DOUBTS[found]}, so it may be missing some of that. If you clear it too, both start as an empty pair.`,
         );
         await requirePhrase(`clear ${server}`, `Type "clear ${server}" to continue: `, options.confirm);
       }

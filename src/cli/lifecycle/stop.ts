@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
-import { AdminError, adminErrors, QUICK_MS_MAX, TooOldError } from '../../admin/index.ts';
+import { AdminError, adminErrors, isServing, QUICK_MS_MAX, TooOldError } from '../../admin/index.ts';
 import { type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { serviceStopMsMax } from '../../profile/index.ts';
@@ -43,10 +43,11 @@ export function addStopCommand(program: Command): void {
       // A server that is only slow would still get the command.
       if (found === null && options.ifSafe) throw uncheckedError(own);
       const status = found instanceof TooOldError ? null : found;
+      const other = await statusOf(peer);
       const cost =
         found instanceof TooOldError
           ? `possibly no server is active once ${server} has stopped, because its release, ${found.release}, is too old to check that`
-          : found && costOfStop(found, await statusOf(peer));
+          : found && costOfStop(found, other);
       await guardStop('stop', cost, whenStopIsUnsafe(options));
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
@@ -59,9 +60,10 @@ export function addStopCommand(program: Command): void {
         own,
         secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile?.services ?? {}) / 1000,
       });
-      console.log(
-        `${server} has stopped (process ${pid}); ${await describeRemainingServer(servers, status)}`,
-      );
+      const { text, isInactive } = await describeRemainingServer(servers, status);
+      console.log(`${server} has stopped (process ${pid}); ${text}`);
+      const wasInService = [status, other].some((one) => one !== null && isServing(one));
+      if (options.ifSafe && wasInService && isInactive) process.exitCode = exitCode('down');
     });
 }
 

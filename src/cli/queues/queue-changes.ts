@@ -1,6 +1,6 @@
 /** Adds the commands that change queues: `create`, `set`, `pause`, `resume`, `purge` and `delete`. */
 import type { Command } from 'commander';
-import { sourceQueueOf, shellQuote } from '../../base/index.ts';
+import { deadLetterQueueOf, sourceQueueOf, shellQuote } from '../../base/index.ts';
 import {
   countText,
   countWithNoun,
@@ -8,6 +8,9 @@ import {
   mapQueueSettings,
   type QueueSettingKey,
 } from '../../base/index.ts';
+import { serversOf } from '../access/servers.ts';
+import { exitCode } from '../exit-codes.ts';
+import { runTask } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import {
@@ -127,16 +130,27 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
   const row = rowIn(page, name);
   if (row === null) return;
   const noun = deadLetters ? 'dead letter' : 'message';
-  if (deadLetters && (row.deadLetterQueue ?? name) !== name)
-    console.error(
-      `Its dead letters in ${quoteClientId(row.deadLetterQueue ?? '')} stay. To delete those, run \`lockstep queue remove ${quoteClientId(name)} --dead-letters --all\`.`,
-    );
   const count = countText(deadLetters ? row.deadLetters : row.messages);
   const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
   await confirm(flags, question, 'deleting them');
   const report = await sendCommand(flags, { type: 'purge', name, deadLetters });
-  if (report !== null)
-    console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
+  if (report === null) return;
+  console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
+  const { deadLetterQueue = name } = row;
+  if (deadLetters && deadLetterQueue !== name) await reportSharedDeadLetters(name, deadLetterQueue, flags);
+}
+
+/** A purge leaves the dead letters that are in a queue with those of others. */
+async function reportSharedDeadLetters(name: string, shared: string, flags: QueueFlags): Promise<void> {
+  const left = await runTask(await serversOf(flags.on, flags), {
+    type: 'count',
+    name: deadLetterQueueOf(name),
+  });
+  if (left === null || (left.messages === 0 && left.stopped === undefined)) return;
+  console.error(
+    `Its dead letters in ${quoteClientId(shared)} stay. To delete those, run \`lockstep queue remove ${quoteClientId(name)} --dead-letters --all\`.`,
+  );
+  process.exitCode = exitCode('refused');
 }
 
 async function remove(name: string, flags: QueueFlags): Promise<void> {

@@ -128,8 +128,10 @@ async function listQueues(search: string, flags: ListFlags): Promise<void> {
   const page = await fetchQueues(flags, null, flags.shared ? { shared: 'yes' } : {});
   const now = page.pairTime;
   warnOfStandby(page, flags);
-  if (flags.stalled && !page.isServing)
-    console.error('warning: --stalled has no effect, because it needs an active server');
+  if (flags.stalled && !page.isServing) {
+    console.error('--stalled has no effect, because it needs an active server');
+    process.exitCode = exitCode('refused');
+  }
   const found = page.queues.filter(
     ({ name, stall }) => isQueueFound(name, search) && !(flags.stalled && stall === null),
   );

@@ -1,4 +1,5 @@
 /** Writes a consistent copy of the pair's data to one file, without interrupting clients. */
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { AdminError, isServing, damageOf, InterruptedRequestError } from '../../admin/index.ts';
@@ -23,7 +24,8 @@ import { renameDurably, platform, requireFeature } from '../../io/platform/index
 
 const WITHOUT_PROFILES = 'It has no profiles or certificates. To add them, use --with-profiles.';
 
-type BackupOptions = TargetOptions & Readonly<{ on: ServerName; output?: string; withProfiles: boolean }>;
+type BackupOptions = TargetOptions &
+  Readonly<{ on: ServerName; output?: string; withProfiles: boolean; ownMachine: boolean }>;
 
 export function addBackupCommand(program: Command): void {
   ownServerCommand(
@@ -35,6 +37,11 @@ export function addBackupCommand(program: Command): void {
     .option(
       '--with-profiles',
       'add the profiles, certificates and event log, for `lockstep rebuild`; the file then contains secrets',
+      false,
+    )
+    .option(
+      '--own-machine',
+      'with --with-profiles: succeed even if only this machine can be rebuilt from it',
       false,
     )
     .action(async (options: BackupOptions, command: Command) => {
@@ -50,7 +57,7 @@ export function addBackupCommand(program: Command): void {
       for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);
       const machines = options.withProfiles && profile ? await collectMachineFiles(profile, options) : null;
       try {
-        const server = await fromWholeStore(servers, async (client) => {
+        const { server, isCurrent } = await fromWholeStore(servers, async (client) => {
           const bytes = await client.backup();
           // A new file gets the right permissions.
           await platform.remove(temporary, { force: true });
@@ -60,13 +67,27 @@ export function addBackupCommand(program: Command): void {
           );
         });
         const { origin } = (await readMachineFiles(temporary)).head;
+        if (!isCurrent) {
+          // An earlier backup may have more.
+          const kept = existsSync(file) ? `${file}.${compactTime(Date.now())}.behind` : file;
+          await renameDurably(temporary, kept);
+          throw new CliError(
+            'LS_CLI_BACKUP_BEHIND',
+            cliErrors.LS_CLI_BACKUP_BEHIND(server, kept),
+            exitCode('refused'),
+          );
+        }
         await renameDurably(temporary, file);
         const { size } = await stat(file);
         console.log(
           `${file}: ${bytesText(size)}, as of ${dateText(Date.now())} (entry ${origin.last.seq}), from the ${server}. It contains all messages, users and rules, so protect it like the servers.`,
         );
         console.log(machines === null ? WITHOUT_PROFILES : secretsText(machines.files));
-        for (const note of machines?.notes ?? []) console.error(note);
+        for (const { text, hinders } of machines?.notes ?? []) {
+          console.error(text);
+          if (hinders.some((one) => one === options.on || !options.ownMachine))
+            process.exitCode = exitCode('refused');
+        }
       } catch (failure) {
         await platform.remove(temporary, { force: true });
         if (!(failure instanceof Error) || failure instanceof AdminError || !('errno' in failure))
@@ -84,17 +105,21 @@ function secretsText({ machines }: MachineFiles): string {
   ].join('\n');
 }
 
+/** `isCurrent`: the server has everything that was acknowledged. */
+type Source = Readonly<{ server: ServerName; client: ServerClient; isCurrent: boolean }>;
+
 /** Runs `download` with one server, and with the other if the first breaks off. Returns the one that has finished. */
 async function fromWholeStore(
   servers: ReachedPair,
   download: (client: ServerClient) => Promise<void>,
-): Promise<ServerName> {
+): Promise<Source> {
   const failures: string[] = [];
-  for (const { server, client } of await backupSources(servers)) {
+  for (const source of await backupSources(servers)) {
+    const { server, client } = source;
     try {
       await untilTakeover(servers, client, download(client));
       for (const failure of failures) console.error(`${failure}. The backup is from the ${server}.`);
-      return server;
+      return source;
     } catch (failure) {
       const damage = damageOf(await client.status().catch(() => null));
       const isInterrupted = errorCode(failure) === 'ECONNRESET' || failure instanceof InterruptedRequestError;
@@ -110,11 +135,7 @@ async function fromWholeStore(
 }
 
 /** Prefers the standby, which has no clients. A server that is still catching up does not have everything. */
-async function backupSources({
-  own,
-  peer,
-  server,
-}: ReachedPair): Promise<{ server: ServerName; client: ServerClient }[]> {
+async function backupSources({ own, peer, server }: ReachedPair): Promise<Source[]> {
   const [mine, other] = await Promise.all([own.status(), peer.status().catch(() => null)]);
   const both = [
     { server, client: own, status: mine },
@@ -124,7 +145,9 @@ async function backupSources({
     ...both.filter(({ status }) => status?.state === 'PASSIVE'),
     ...both.filter(({ status }) => status !== null && isServing(status)),
   ];
-  return sources.length > 0 ? sources : both.slice(0, 1);
+  return sources.length > 0
+    ? sources.map((one) => ({ ...one, isCurrent: true }))
+    : [{ server, client: own, isCurrent: false }];
 }
 
 /** For example `20261218-0758`. */

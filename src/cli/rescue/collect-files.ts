@@ -31,25 +31,30 @@ import { profileFile, profileOf, type TargetOptions } from '../target-options.ts
 const PAIR_FILES = ['ca.crt', 'ca.key', 'ca.key.elsewhere', 'member.yaml', 'server.env'];
 const FILE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** `notes`: sentences on what the backup has in another form, or does not have. */
-type Collected = Readonly<{ files: MachineFiles; notes: readonly string[] }>;
+/** `hinders`: the servers that can't be rebuilt because of this; none if the backup only has a file in another form. */
+type Note = Readonly<{ text: string; hinders: readonly ServerName[] }>;
+type Collected = Readonly<{ files: MachineFiles; notes: readonly Note[] }>;
 
 /** `running`: the profile with which the servers are reached. */
 export async function collectMachineFiles(running: Profile, options: TargetOptions): Promise<Collected> {
   const [server, other] = [running.server, otherServer(running.server)];
   const load = (name: ServerName) => profileOf(name, { ...options, set: [] }, 'look');
-  const notes: string[] = [];
+  const notes: Note[] = [];
   const own = await load(server);
   const theirs = await load(other).catch((error: unknown) => {
     if (!(error instanceof InvalidProfileError)) throw error;
-    notes.push(cliErrors.LS_CLI_BACKUP_ONE(other, profileFile(other, options)));
+    notes.push({ text: cliErrors.LS_CLI_BACKUP_ONE(other, profileFile(other, options)), hinders: [other] });
     return null;
   });
   const home = homeDirectory(process.env);
   const fileOf = (name: ServerName): string => profileFile(name, options);
   const issue =
     theirs === null ? undefined : (await pairIssues(fileOf, { home, purpose: 'look' })).find(isFatalIssue);
-  if (issue !== undefined) notes.push(cliErrors.LS_CLI_BACKUP_EDITED(`${issue.where}: ${issue.text}`));
+  if (issue !== undefined)
+    notes.push({
+      text: cliErrors.LS_CLI_BACKUP_EDITED(`${issue.where}: ${issue.text}`),
+      hinders: [server, other],
+    });
   const directory = dirname(dirname(fileOf(server)));
   const profiles = await Promise.all(
     (theirs === null ? [own] : [own, theirs]).map((one) =>
@@ -100,7 +105,7 @@ async function savedProfile(profile: Profile, file: string): Promise<SavedFile[]
  * Returns the files that `profile` names. For one that only the other machine has, the file that the same key names in
  * `own` takes its place if it can.
  */
-async function namedFiles(profile: Profile, own: Profile, notes: string[]): Promise<SavedMachine> {
+async function namedFiles(profile: Profile, own: Profile, notes: Note[]): Promise<SavedMachine> {
   const files: SavedFile[] = [];
   const missing: string[] = [];
   const certificates = await certificateSources(profile, own);
@@ -116,14 +121,19 @@ async function namedFiles(profile: Profile, own: Profile, notes: string[]): Prom
     if (found === null) missing.push(wanted);
     else files.push(...found.files);
     if (found !== null && found.source !== wanted)
-      notes.push(
-        `${wanted} is only on the ${profile.server}'s machine, so the backup has ${found.source} in its place.`,
-      );
+      notes.push({
+        text: `${wanted} is only on the ${profile.server}'s machine, so the backup has ${found.source} in its place.`,
+        hinders: [],
+      });
   }
   // The cache lets a peer server start while its enterprise servers are lost too.
   const cache = (one: Profile): string => join(one.store.path, 'configuration');
   files.push(...((await firstOf([cache(own)], cache(profile)))?.files ?? []));
-  if (missing.length > 0) notes.push(cliErrors.LS_CLI_BACKUP_MISSING(profile.server, [...new Set(missing)]));
+  if (missing.length > 0)
+    notes.push({
+      text: cliErrors.LS_CLI_BACKUP_MISSING(profile.server, [...new Set(missing)]),
+      hinders: [profile.server],
+    });
   return { files, missing: [...new Set(missing)] };
 }
 

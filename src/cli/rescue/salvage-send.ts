@@ -106,7 +106,6 @@ export async function republishSalvaged(
   console.error(
     `${pluralText(sender.refused, 'message was', 'messages were')} refused because a queue is full. Once it has space, run the same command again to send them`,
   );
-  process.exitCode = exitCode('refused');
   return false;
 }
 

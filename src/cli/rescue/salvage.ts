@@ -91,7 +91,8 @@ export function addSalvageCommand(program: Command): void {
         withInDoubt: options.withInDoubt,
         isConfirmed: options.yes,
       };
-      if ((await republishSalvaged(profile, request)) && source.awaitsDecision)
+      if (!(await republishSalvaged(profile, request))) process.exitCode = exitCode('refused');
+      else if (source.awaitsDecision)
         await recordDecision(profile, { id: source.id, decision: 'sent' }, source);
     });
   command('dismiss', 'stop reporting messages as missing, without publishing or deleting them')

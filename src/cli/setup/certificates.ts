@@ -20,6 +20,7 @@ import {
   withProfiles,
   type TargetOptions,
 } from '../target-options.ts';
+import { exitCode } from '../exit-codes.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { refuseCopy } from '../copied-profile.ts';
 
@@ -104,8 +105,10 @@ async function renew(options: CertificatesOptions): Promise<string[]> {
 
 const ownServer = () => (process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary');
 
-async function fingerprints(options: TargetOptions): Promise<string[]> {
+/** Other commands take `--fingerprint` as part of a remote login, so it is not passed on. */
+async function fingerprints({ fingerprint: _, ...options }: CertificatesOptions): Promise<string[]> {
   const found = await readFromBoth(ownServer(), options, (client) => client.get('/certificate'));
+  if (SERVERS.some((server) => found[server] === null)) process.exitCode = exitCode('silent');
   return SERVERS.map((server) => `${server.padEnd(9)}  ${found[server]?.fingerprint ?? 'not responding'}`);
 }
 

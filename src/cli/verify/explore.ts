@@ -71,14 +71,18 @@ export function addExploreCommand(program: Command): void {
           console.log(`${round.size.padEnd(6)} ${round.name.padEnd(18)} ${round.title}`);
         return;
       }
-      const broken = roundsOf(options).filter((round) => !runRound(round, options));
-      if (!options.json)
-        console.log(
-          broken.length === 0
-            ? 'Everything holds.'
-            : `Broken: ${broken.map(({ title }) => title).join('; ')}.`,
-        );
-      if (broken.length > 0) process.exitCode = exitCode('fault');
+      const results = roundsOf(options).map((round) => ({ ...round, result: runRound(round, options) }));
+      const titlesOf = (wanted: Result): string =>
+        results.flatMap(({ title, result }) => (result === wanted ? [title] : [])).join('; ');
+      const [broken, unfinished] = [titlesOf('broken'), titlesOf('unfinished')];
+      const [text, reason] =
+        broken !== ''
+          ? ([`Broken: ${broken}.`, 'fault'] as const)
+          : unfinished !== ''
+            ? ([`Not finished: ${unfinished}. Raise --states.`, 'refused'] as const)
+            : (['Everything holds.', 'done'] as const);
+      if (!options.json) console.log(text);
+      process.exitCode = exitCode(reason);
     });
 }
 
@@ -95,11 +99,13 @@ function roundsOf({ long, round, bounds, start, lock, copies, without }: Explore
   return chosen.map((one) => ({ ...one, settings: { ...one.settings, without: new Set(without) } }));
 }
 
-/** Runs one round and prints the result. Returns true if no invariant was broken. */
+type Result = 'holds' | 'broken' | 'unfinished';
+
+/** Runs one round and prints the result. */
 function runRound(
   { name, title, settings, checksLiveness }: Round,
   { states: statesMax, json }: ExploreOptions,
-): boolean {
+): Result {
   const began = performance.now();
   const explorer = new Explorer(settings, checksLiveness);
   const found = explorer.explore({ statesMax, onProgress: progressOf(title) });
@@ -107,14 +113,18 @@ function runRound(
   const broken = found.violation ?? liveness?.violation ?? null;
   const seconds = Number(((performance.now() - began) / 1000).toFixed(1));
   const isLive = liveness !== null && liveness.checked > 0;
-  const verdict =
-    broken !== null ? 'BROKEN' : `everything holds${isLive ? ', and the pair can always recover' : ''}`;
+  const result = broken !== null ? 'broken' : found.isExhausted ? 'holds' : 'unfinished';
+  const verdict = {
+    broken: 'BROKEN',
+    unfinished: 'nothing is broken so far',
+    holds: `everything holds${isLive ? ', and the pair can always recover' : ''}`,
+  }[result];
   if (json) {
     const { violation: _violation, ...figures } = found;
     console.log(JSON.stringify({ round: name, ...figures, seconds, verdict }));
   } else console.log(`${title}: ${figuresOf(found)}, ${seconds} s: ${verdict}`);
   if (broken !== null) console.log(transcript(broken).join('\n'));
-  return broken === null;
+  return result;
 }
 
 const figuresOf = ({ states, depth, isExhausted, heldBack }: Exploration): string =>

@@ -52,8 +52,13 @@ export type PutResult =
   | Readonly<{ kind: 'taken' | 'moved' }>
   | (ForwardFailure & Readonly<{ stored?: readonly number[] }>);
 
-/** `warnings`: sentences about things that work, but may not do what the operator expects. */
-export type ConnectionTestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | ForwardFailure;
+/**
+ * `warnings`: sentences about things that work, but may not do what the operator expects.
+ * `isUnproven`: the test found nothing wrong, but has not shown that a message would be accepted. A warning says why.
+ */
+export type ConnectionTestResult =
+  | Readonly<{ kind: 'works'; warnings: readonly string[]; isUnproven?: true }>
+  | ForwardFailure;
 
 /** A destination that takes batches. No call rejects, and each settles within `forward.ackTimeout`. */
 export interface BatchDestination {

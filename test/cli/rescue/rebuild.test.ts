@@ -54,7 +54,7 @@ async function machine(hosts = ['127.0.0.1']) {
   const save = async (): Promise<string> => {
     const { files, notes } = await collectMachineFiles(await profileOf('primary', options, 'look'), options);
     await writeFile(backup, withMachineFiles(archive(), files));
-    return notes.join('\n');
+    return notes.map(({ text, hinders }) => `${text} Hinders: ${hinders.join()}.`).join('\n');
   };
   const rebuild = async (server: string, ...flags: string[]): Promise<string> => {
     const program = new Command();
@@ -70,7 +70,7 @@ test("the other server gets this one's certificate and key if they fit, also in 
   await writeFile(join(directory, 'secondary/server.crt'), 'its key is only on the other machine');
   await mkdir(join(root, 'data/primary/store'), { recursive: true });
   await writeFile(join(root, 'data/primary/store/other.generation'), '2\n');
-  expect(await save()).toContain('in its place');
+  expect(await save()).toContain('in its place. Hinders: .');
   await rm(join(root, 'system.crt'));
   const next = join(root, 'next');
   await rebuild('secondary', '--directory', next);
@@ -89,7 +89,7 @@ test('both commands name the files that the backup does not have', async () => {
   expect(await save()).toMatch(/secondary\/server\.crt, .*secondary\/server\.key.*LS_CLI_BACKUP_MISSING/);
   expect(await rebuild('secondary')).toContain(`Provide ${directory}/secondary/server.key`);
   await rm(join(directory, 'secondary/peer.yaml'));
-  expect(await save()).toContain('LS_CLI_BACKUP_ONE');
+  expect(await save()).toContain('[LS_CLI_BACKUP_ONE] Hinders: secondary.');
   await expect(rebuild('secondary')).rejects.toThrow('has no profile of the secondary');
 });
 

@@ -54,7 +54,7 @@ export async function stopServer(
     console.log(
       profile === null
         ? 'Run lockstep on the other machine to see whether its server is active'
-        : await describeRemainingServer(pairOf(profile), null),
+        : (await describeRemainingServer(pairOf(profile), null)).text,
     );
   }
   await removeStalePid(files);

@@ -46,7 +46,7 @@ export async function stopAndLeaveOff(directory: string, choice: ServerChoice): 
   const victim = await waitForChoice(directory, profile, choice);
   await leaveOff(directory, victim.server);
   await terminate(victim.server, victim.pid);
-  console.log(await describeRemainingServer(seenFrom(victim.server, pairOf(profile)), victim));
+  console.log((await describeRemainingServer(seenFrom(victim.server, pairOf(profile)), victim)).text);
 }
 
 /** Fulfils when these servers respond. */

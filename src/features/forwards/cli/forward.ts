@@ -45,7 +45,7 @@ export function addForwardCommand(program: Command): void {
     for (const [server, report] of Object.entries(reports))
       for (const line of tryLines(report)) console.log(stripUnprintable(`${server}: ${line}`));
     const isWorking = Object.values(reports).every(
-      (report) => report?.kind === 'done' && report.trouble === null,
+      (report) => report?.kind === 'done' && report.trouble === null && report.isUnproven !== true,
     );
     if (!isWorking) process.exitCode = exitCode('refused');
   });
@@ -99,7 +99,11 @@ function tryLines(report: ResponseOf<'POST /forwards'> | null): string[] {
   const notes =
     report.isApplied === false ? ['these settings are not applied yet; `lockstep apply` does that'] : [];
   if (report.trouble === null)
-    return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`), ...notes];
+    return [
+      report.isUnproven ? 'connects, but is not shown to work' : 'works',
+      ...(report.warnings ?? []).map((text) => `warning: ${text}`),
+      ...notes,
+    ];
   const { why, todo } = report.trouble;
   return [todo === '' ? why : `${why}. Do now: ${todo}`, ...notes];
 }

@@ -62,9 +62,10 @@ export class HttpDestination implements BatchDestination {
   async test(): Promise<ConnectionTestResult> {
     const opened = await this.#open();
     if (opened.kind !== 'opened') return opened;
-    const works = (...more: string[]): ConnectionTestResult => ({
+    const works = (...doubts: string[]): ConnectionTestResult => ({
       kind: 'works',
-      warnings: [...opened.login.warnings, ...more],
+      warnings: [...opened.login.warnings, ...doubts],
+      ...(doubts.length > 0 && { isUnproven: true }),
     });
     if (this.#target.forward.http.body === 'single')
       return works('the path and the login were not checked, because every request would be a message');

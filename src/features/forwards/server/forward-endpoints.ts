@@ -142,6 +142,10 @@ export const forwardCommandEndpoint = endpoint({
     warnings: listOf(z.string())
       .optional()
       .describe('What the test found that works, but may not do what you expect.'),
+    isUnproven: z
+      .literal(true)
+      .optional()
+      .describe('Present if the test could not show that the forward works. A warning says why.'),
     isApplied: z
       .literal(false)
       .optional()
@@ -158,7 +162,12 @@ export const forwardCommandEndpoint = endpoint({
       const { result, isApplied } = await tryForwardOfFile(server, name);
       const more = isApplied ? {} : { isApplied };
       return result.kind === 'works'
-        ? doneResult({ trouble: null, warnings: result.warnings, ...more })
+        ? doneResult({
+            trouble: null,
+            warnings: result.warnings,
+            ...(result.isUnproven && { isUnproven: true }),
+            ...more,
+          })
         : doneResult({ trouble: { why: result.why, todo: result.todo }, ...more });
     }
     const refusal = await withCommitTimeout(

@@ -40,5 +40,5 @@ export async function tryForwardOfFile(
 
 const withNote = (result: ConnectionTestResult, note: string): ConnectionTestResult =>
   result.kind === 'works'
-    ? { ...result, warnings: [...result.warnings, note] }
+    ? { ...result, warnings: [...result.warnings, note], isUnproven: true }
     : { ...result, todo: `${result.todo} ${note}`.trim() };

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../../admin/index.ts';
 import { bytesText, errorText, minuteText, SERVERS, type ServerName } from '../../../base/index.ts';
+import { readFromBoth } from '../../../cli/access/active-server.ts';
 import { serversOf } from '../../../cli/access/servers.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
@@ -90,12 +91,16 @@ export function addRepositoryCommand(program: Command): void {
         options: TargetOptions & Readonly<{ json: boolean; take?: string }>,
       ) => {
         const clients = await clientsFor(server, options);
-        const files = (await Promise.all(clients.map((client) => asideOf(client, name))))
-          .flat()
-          .sort((a, b) => b.at - a.at);
+        const lists = await readFromBoth(server, options, (client) => asideOf(client, name));
+        const files = SERVERS.flatMap((one) => lists[one] ?? []).sort((a, b) => b.at - a.at);
         if (options.take !== undefined) return restoreFile(clients, name, options.take, files);
+        const silent = SERVERS.find((one) => lists[one] === null);
+        if (silent !== undefined) {
+          console.error(`The ${silent} is not responding, so the list lacks what is set aside there.`);
+          process.exitCode = exitCode('silent');
+        }
         if (options.json) return console.log(jsonText({ files }));
-        if (files.length === 0) console.log('nothing is set aside');
+        if (files.length === 0 && silent === undefined) console.log('nothing is set aside');
         for (const { at, server: where, path, size, former } of files)
           console.log(
             `${minuteText(at)}  ${where.padEnd(9)}  ${quoteClientId(path)}  (${bytesText(size)}${former === 'foreign' ? ', created or changed there' : ''})`,
@@ -226,14 +231,9 @@ const isInSync = ({ state, sync }: RepositoryRow): boolean =>
 type SetAside = Extract<RepositoriesResponse, { files: unknown }>['files'][number] &
   Readonly<{ server: ServerName }>;
 
-/** Returns an empty list if the server is not responding. */
 async function asideOf(client: ServerClient, name: string): Promise<SetAside[]> {
-  const found = await client
-    .get('/repositories', { aside: name }, { timeoutMs: LIST_MS_MAX })
-    .catch(() => null);
-  return found === null || !('files' in found)
-    ? []
-    : found.files.map((file) => ({ ...file, server: found.server }));
+  const found = await client.get('/repositories', { aside: name }, { timeoutMs: LIST_MS_MAX });
+  return 'files' in found ? found.files.map((file) => ({ ...file, server: found.server })) : [];
 }
 
 async function restoreFile(

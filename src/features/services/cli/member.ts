@@ -16,6 +16,9 @@ import { parseDuration } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
+import { FOR, movedFrom, requireOutcome, type Rows } from './service-outcome.ts';
+
+const HERE = 'this member';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import { refuseWrongUser } from '../../../cli/lifecycle/data-owner.ts';
 import { securityWarningLines } from '../../../cli/lifecycle/serve.ts';
@@ -96,15 +99,26 @@ function program(): Command {
       );
       process.exitCode = exitCode('refused');
     });
-  add(service, 'move <name>', 'move a service to another server').action(
-    async (name: string, options: Options) => {
-      const report = await (await clientOf(options)).post('/services', { type: 'move', name, why: 'moved' });
-      if (report.kind === 'done')
-        return console.log(`this member is releasing ${name}; another server will take it`);
-      console.error(`${name} was not moved: ${report.why} [${report.code}]`);
-      process.exitCode = exitCode('refused');
-    },
-  );
+  add(service, 'move <name>', 'move a service to another server')
+    .option(...FOR)
+    .action(async (name: string, options: Options & { for: number }) => {
+      const client = await clientOf(options);
+      const read = async (): Promise<Rows> =>
+        new Map(
+          (await client.get('/services')).services
+            .filter((row) => row.name === name)
+            .map((row) => [HERE, row]),
+        );
+      const before = await read();
+      const report = await client.post('/services', { type: 'move', name, why: 'moved' });
+      if (report.kind !== 'done') {
+        console.error(`${name} was not moved: ${report.why} [${report.code}]`);
+        process.exitCode = exitCode('refused');
+        return;
+      }
+      await requireOutcome(movedFrom(HERE), { name, read, before, timeoutMs: options.for });
+      console.log(`${HERE} has released ${name}, and another server has taken it`);
+    });
   return made;
 }
 

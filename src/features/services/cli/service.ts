@@ -1,6 +1,6 @@
 /** Manages services. One that an operator has stopped stays stopped after a takeover. */
 import type { Command } from 'commander';
-import { otherServer, timeOfDay, type ServerName } from '../../../base/index.ts';
+import { otherServer, SERVERS, timeOfDay, type ServerName } from '../../../base/index.ts';
 import {
   sendToActive,
   readFromBoth,
@@ -11,6 +11,15 @@ import { serversOf } from '../../../cli/access/servers.ts';
 import { parseDuration } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
+import {
+  FOR,
+  movedFrom,
+  requireOutcome,
+  STARTED,
+  STOPPED,
+  type Rows,
+  type ServiceRow,
+} from './service-outcome.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import {
   ownServerCommand,
@@ -21,7 +30,7 @@ import {
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
 type ServicesListing = ResponseOf<'GET /services'>;
-type ServiceRow = ServicesListing['services'][number];
+type CommandFlags = On & Readonly<{ for: number }>;
 
 export function addServiceCommand(program: Command): void {
   const group = program.command('service').description('manage programs that run on the active server');
@@ -32,19 +41,25 @@ export function addServiceCommand(program: Command): void {
       if (json) return console.log(jsonText(listings));
       for (const line of linesOf(listings)) console.log(line);
     });
-  for (const [type, done, meaning] of [
-    ['stop', 'stopped', 'stop a service; it stays stopped after a takeover'],
-    ['start', 'started', 'start a service that was stopped, has failed or has finished'],
+  for (const [type, goal, meaning] of [
+    ['stop', STOPPED, 'stop a service; it stays stopped after a takeover'],
+    ['start', STARTED, 'start a service that was stopped, has failed or has finished'],
   ] as const)
     ownServerCommand(group, `${type} <name>`, meaning)
       .option('--why <text>', 'reason to record', 'requested by an operator')
-      .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
-        const request = { type, name, why };
-        const report = await sendToActive(await serversOf(on, options), (client) =>
-          client.post('/services', request),
+      .option(...FOR)
+      .action(async (name: string, { why, ...flags }: CommandFlags & Readonly<{ why: string }>) => {
+        const watch = await watchOf(name, flags);
+        const report = await sendToActive(await serversOf(flags.on, flags), (client) =>
+          client.post('/services', { type, name, why }),
         );
-        if (report.kind === 'done') return console.log(`${done} ${name}`);
-        printRefusal(report);
+        if (report.kind !== 'done') return printRefusal(report);
+        if (watch.before.size === 0)
+          return console.log(
+            `asked the members to ${type} ${name}; lockstep service list on a member shows the result`,
+          );
+        await requireOutcome(goal, watch);
+        console.log(`${goal.done} ${name}`);
       });
   ownServerCommand(
     group,
@@ -65,22 +80,42 @@ export function addServiceCommand(program: Command): void {
     });
   ownServerCommand(group, 'move <name>', 'move a service with `run: one` to another server')
     .option('--to <server>', 'server of this pair that gets the service', parseServerName)
-    .action(async (name: string, { on, to, ...options }: On & Readonly<{ to?: ServerName }>) => {
-      const { own, peer } = await serversOf(on, options);
+    .option(...FOR)
+    .action(async (name: string, { to, ...flags }: CommandFlags & Readonly<{ to?: ServerName }>) => {
+      const { on } = flags;
+      const [{ own, peer }, watch] = [await serversOf(on, flags), await watchOf(name, flags)];
       const request = { type: 'move', name, why: 'moved' } as const;
       const from = { [on]: own, [otherServer(on)]: peer };
       for (const server of [on, otherServer(on)].filter((one) => one !== to)) {
         const report = await nullIfUnavailable(
           () => from[server]?.post('/services', request) ?? Promise.resolve(null),
         );
-        if (report?.kind === 'done')
-          return console.log(`${server} is releasing ${name}; another server will take it`);
+        if (report?.kind !== 'done') continue;
+        await requireOutcome(movedFrom(server), watch);
+        return console.log(`${server} has released ${name}, and another server has taken it`);
       }
       console.error(
         `${name} was not moved, because no server that could release it has it. To move services that run on the active server, use \`lockstep switchover\``,
       );
       process.exitCode = exitCode('refused');
     });
+}
+
+async function rowsOf(name: string, flags: On): Promise<Rows> {
+  const listings = await readFromBoth(flags.on, flags, (client) => client.get('/services'));
+  return new Map(
+    SERVERS.flatMap((server) =>
+      (listings[server]?.services ?? [])
+        .filter((row) => row.name === name)
+        .map((row) => [server, row] as const),
+    ),
+  );
+}
+
+/** Call this before the command is sent. */
+async function watchOf(name: string, flags: CommandFlags) {
+  const read = (): Promise<Rows> => rowsOf(name, flags);
+  return { name, read, before: await read(), timeoutMs: flags.for };
 }
 
 type Listings = Readonly<Record<ServerName, ServicesListing | null>>;

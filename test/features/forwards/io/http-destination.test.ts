@@ -257,14 +257,19 @@ test('a test posts an empty list with the headers of the forward, and warns of w
   writeFileSync(passwordFile, 'abc\n');
   const tried = (more: Settings = {}): Promise<unknown> => farAt(url, { passwordFile, ...more }).test();
   const warning = (text: string): unknown => ({ kind: 'works', warnings: [containing(text)] });
+  const doubt = (text: string): unknown => ({
+    kind: 'works',
+    warnings: [containing(text)],
+    isUnproven: true,
+  });
   expect(await tried()).toEqual({ kind: 'works', warnings: [] });
   expect(asked).toMatchObject([{ body: '[]', request: { headers: { authorization: 'Bearer abc' } } }]);
-  expect(await tried({ http: { body: 'single' } })).toEqual(warning('login were not checked'));
+  expect(await tried({ http: { body: 'single' } })).toEqual(doubt('login were not checked'));
   expect(asked).toHaveLength(1);
   expect(await tried({ http: { body: 'kafka' } })).toMatchObject({ why: containing('REST bridge') });
   expect(asked[1]?.body).toBe('{"records":[]}');
   expect(await tried({ user: 'ann', passwordFile: '' })).toEqual(warning('`user` is not sent'));
-  for (status of [400, 413, 415, 422, 500]) expect(await tried()).toEqual(warning('an empty list'));
+  for (status of [400, 413, 415, 422, 500]) expect(await tried()).toEqual(doubt('an empty list'));
   for (status of [401, 404, 502, 503])
     expect(await tried()).toMatchObject({ why: containing(`with ${status}`) });
   writeFileSync(passwordFile, 'Bearer abc\n');

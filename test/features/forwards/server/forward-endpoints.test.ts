@@ -140,6 +140,7 @@ test("a test uses the forward in the server's own file, or else the running one"
   expect(await tried(null, 'cloud')).toEqual({
     ...works,
     warnings: ['mqtt://a', expect.stringMatching(/running settings.*profiles check/)],
+    isUnproven: true,
   });
   expect(await tried(null, 'new')).toMatchObject({
     trouble: { todo: expect.stringContaining('profiles check') },
