@@ -144,6 +144,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'after',
+    condition: 'a script runs `drill`, `backup`, `forward try` or `service`',
+    todo: 'Run it once. These now [fail](../../CHANGELOG.md#commands-fail-unless-they-have-done-their-job) where they only printed a note.',
+    concerns: null,
+  },
+  {
+    when: 'after',
     condition: 'a script opens the pair by removing all rules',
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,
