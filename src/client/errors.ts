@@ -6,7 +6,7 @@ export const failoverClientErrors = {
     `gave up after ${seconds} s: ${why}. Run \`lockstep\` to see the status of the pair`,
   LS_CLI_MQTT_REFUSED: (server: string, what: string, why: string) => `${server} ${what}: ${why}`,
   LS_CLI_MQTT_CERTIFICATE: (server: string, why: string) =>
-    `the certificate of ${server} is not trusted: ${why}. Name its authority with --ca-file, or a host in the certificate with --servers`,
+    `the certificate of ${server} is not trusted: ${why}. Name its authority with --ca-file. For pub and sub, --servers can name a host in the certificate`,
 } as const;
 
 export class FailoverClientError extends CodedError<keyof typeof failoverClientErrors> {

@@ -5,7 +5,7 @@
  * @module-tag integration
  */
 import { spawn } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
@@ -86,29 +86,24 @@ test("a drill fails and switches back if its client can't reach the other server
 });
 
 test('a drill verifies the certificate of each server', async () => {
-  const [authority, stranger] = [TestAuthority.create(), TestAuthority.create('Another')];
-  const [good, bad] = [authority.issueLocal(), stranger.issueLocal()];
-  const pair = await freshPair(['listeners.mqtt.enabled=false', 'listeners.mqtts.enabled=true']);
-  for (const name of BOTH) {
-    const { certificateFile, keyFile } = name === 'primary' ? good : bad;
-    pair.serverSettings[name].push(`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`);
-  }
-  await pair.startBoth();
-  await pair.run('switchover', 'primary', ['--to', 'primary']);
-  const before = await pair.waitUntilProtected();
-  const drill = (...flags: string[]) => pair.run('drill --on', 'primary', flags);
+  const authority = TestAuthority.create();
+  const { certificateFile, keyFile } = authority.issue('server', { names: ['IP:127.0.0.1'] });
+  const tls = [`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`];
+  const pair = await freshPair(['listeners.mqtt.enabled=false', 'listeners.mqtts.enabled=true', ...tls]);
+  const before = await pair.startBoth();
+  const drill = (...flags: string[]) => pair.run('drill --on', before.active, flags);
   expect(await drill()).toMatchObject({
     code: 5,
     output: expect.stringMatching(/can't connect.*certificate/),
   });
-  expect(await drill('--cafile', authority.certificateFile)).toMatchObject({
+  expect(
+    await drill('--cafile', authority.certificateFile, '--set', 'peer.clientHost=localhost'),
+  ).toMatchObject({
     code: 5,
-    output: expect.stringMatching(/could not use the secondary .*certificate/),
+    output: expect.stringMatching(`could not use the ${before.passive} .*certificate`),
   });
   expect(await pair.waitUntilProtected()).toEqual(before);
-  const both = join(pair.home, 'both.crt');
-  await writeFile(both, Buffer.concat([authority.certificate, stranger.certificate]));
-  expect(await drill('--ca-file', both)).toMatchObject({
+  expect(await drill('--ca-file', authority.certificateFile)).toMatchObject({
     code: 0,
     output: expect.stringContaining('PASSED'),
   });
