@@ -134,13 +134,13 @@ class Drill {
 
   /** Checks that the test client can use `active`, and prints how long it has waited for that. */
   async #measure(active: ServerName, what: string, drillClient: DrillClient): Promise<void> {
-    const hadGivenUp = drillClient.failure !== '';
     const why = await drillClient.roundTrip(Math.min(this.#stepTimeoutMs, REACH_MS_MAX));
     await sleep(STEADY_MS);
     const gap = drillClient.takeGap();
     this.#gap = Math.max(this.#gap, gap);
     console.log(`${what}. The test client ${why === null ? `waited ${gap} ms` : 'has not reached it'}.`);
-    if (why !== null && !hadGivenUp) this.#failures.push(cliErrors.LS_CLI_DRILL_UNREACHED(active, why));
+    const isReported = why === drillClient.failure && this.#failures.length > 0;
+    if (why !== null && !isReported) this.#failures.push(cliErrors.LS_CLI_DRILL_UNREACHED(active, why));
   }
 
   async #switchover(to: ServerName): Promise<void> {
