@@ -81,6 +81,8 @@ export type ServerStatus = ReportedStatus &
     problemsSince: Readonly<Record<string, number>>;
     /** Some of the clients that are not read, because too many of their messages wait. */
     blockedClients?: readonly Readonly<{ clientId: string; why: string }>[];
+    /** Some of the MQTT 3 clients that were recently disconnected for a message that the rules still deny. */
+    deniedPublishers?: readonly Readonly<{ clientId: string; user: string | null; topic: string }>[];
     memory: MemoryReport;
     /** The limits of the pair that are nearly reached. Only on the active server. */
     limits?: readonly LimitReport[];

@@ -56,6 +56,11 @@ export const PROBLEM_CAUSES = {
   rivalPeer: cause('pair', 'critical', 'two machines claim to be the same server'),
   limitReached: cause('pair', 'critical', 'a limit of the pair has refused clients'),
   limitNear: cause('pair', 'warning', 'a limit of the pair is nearly reached'),
+  publishDenied: cause(
+    'pair',
+    'warning',
+    'MQTT 3 clients are disconnected, because the rules deny their messages',
+  ),
   checkFailed: cause('pair', 'warning', 'a bug keeps a server from one of its checks'),
   oldBranch: cause('pair', 'warning', 'an XA branch has been prepared for ten minutes'),
   slowLine: cause('pair', 'minor', 'the line slows down producers'),

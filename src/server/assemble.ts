@@ -241,7 +241,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     healthChecks: () => pair.health.all(),
     addresses: () => services.addresses,
     access: () => broker.access,
-    ruleFindings: () => ruleFindings({ broker, clock, amqp: opened.amqp, profile: running.current }),
+    ruleFindings: () =>
+      ruleFindings({ broker, clock, access: opened.access, amqp: opened.amqp, profile: running.current }),
     pauses: () => pauses.longest(),
     memory,
     certificates: () => certificates.flatMap(({ current }) => current.expiries),

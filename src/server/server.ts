@@ -316,7 +316,7 @@ class ServerProcess {
     return new AccessController({
       state: () => broker.access,
       options: profile.access,
-      queueFilters: (name) => broker.queues.get(name)?.settings.filters ?? null,
+      queues: () => broker.queues,
       virtualTopicOf: virtualTopicsFrom(profile.virtualTopics),
       dottedPrefixes: dottedPrefixesOf(profile),
       hashing: new NodeScrypt(),

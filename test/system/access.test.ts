@@ -112,15 +112,18 @@ test.skipIf(!isInstalled)(
       expect(watcher.lines.find((line) => line.includes('Subscribed ('))).toMatch(/1, 128$/);
       expect({
         ann: await publishes(pair, name, ann, 'plant/a'),
-        // Acknowledged and dropped (MQTT-3.3.5-2).
+        // The connection is lost (MQTT-3.3.5-2).
         denied: await publishes(pair, name, ann, 'other'),
         device: await publishes(pair, name, [...device, '-i', 'device-7'], 'up/device/device-7'),
         wrong: await publishes(pair, name, ['-u', 'ann', '-P', GUESS], 'plant/a'),
         unknown: await publishes(pair, name, ['-u', GUESS, '-P', GUESS], 'plant/a'),
         anonymous: await publishes(pair, name, [], 'plant/a'),
-      }).toEqual({ ann: 0, denied: 0, device: 0, wrong: 4, unknown: 4, anonymous: 5 });
+      }).toEqual({ ann: 0, denied: 7, device: 0, wrong: 4, unknown: 4, anonymous: 5 });
       await watcher.says('heard plant/a');
       await pair.server(name).line(/LS_ACCESS_PUBLISH/);
+      expect((await pair.run('problems --on', name)).output).toMatch(
+        /Denied messages[^]*user "ann"[^]*"other"/,
+      );
     };
     await look(active);
     pair.server(active).kill('SIGKILL');

@@ -57,7 +57,14 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     todo: '**Write `access.anonymous` in both profiles, or the server does not start:** `deny`, or `allow` if anyone may connect without a login, as before. Copies of the shipped profiles say `allow`: is that intended?',
     concerns: ({ profile }) =>
       !isSetIn(profile, ['access', 'anonymous']) &&
-      (networkListenerKey(profile.listeners) !== null || enabledListeners(profile.listeners).some(isWebSocket)),
+      (networkListenerKey(profile.listeners) !== null ||
+        enabledListeners(profile.listeners).some(isWebSocket)),
+  },
+  {
+    when: 'before',
+    condition: 'the pair has rules',
+    todo: 'Look for `LS_ACCESS_PUBLISH` in the log: such MQTT 3.1.1 clients are now disconnected. After step 4, `doctor` on the standby names the consumers that lose a queue because it collects a denied topic.',
+    concerns: null,
   },
   {
     when: 'before',

@@ -85,9 +85,16 @@ async function fromMosquitto(conf: string, options: ImportOptions): Promise<void
     conf,
     files: [],
     notes: imported.notes.map(({ where, text }) => `${where}: ${text}`),
-    remarks: Object.entries(MOSQUITTO_DEFAULTS).flatMap(([key, text]) =>
-      imported.sections['mqtt']?.[key] === undefined ? [text] : [],
-    ),
+    remarks: [
+      ...Object.entries(MOSQUITTO_DEFAULTS).flatMap(([key, text]) =>
+        imported.sections['mqtt']?.[key] === undefined ? [text] : [],
+      ),
+      ...(imported.access.rules.length > 0
+        ? [
+            'Mosquitto acknowledged and dropped the messages of MQTT 3.1.1 that its rules denied. The pair disconnects such a client, which keeps the message; to change this, set mqtt.whenDenied to drop.',
+          ]
+        : []),
+    ],
   });
 }
 

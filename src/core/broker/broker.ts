@@ -355,6 +355,7 @@ export class Broker {
     | 'bursts'
     | 'deadLetterQueues'
     | 'owners'
+    | 'topicsVersion'
     | 'isTemporaryAddress'
   > {
     return this.#applier.queues;

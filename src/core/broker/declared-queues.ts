@@ -51,6 +51,18 @@ export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
   a.terms?.selector === b.terms?.selector &&
   (a.terms?.isNoLocal === true) === (b.terms?.isNoLocal === true);
 
+/** The consumers of a queue that a client creates come after it. Those of its named dead-letter queue may not. */
+function spreadsTopics(
+  previous: DeclaredQueueView | null,
+  { settings, terms, origin }: DeclaredQueueView,
+): boolean {
+  if (settings.filters.length === 0) return false;
+  if (terms?.deadLetterQueue !== previous?.terms?.deadLetterQueue) return true;
+  return previous === null
+    ? origin === 'profile' || origin === 'operator'
+    : settings.filters.some((filter) => !previous.settings.filters.includes(filter));
+}
+
 /** A pause outlives each declaration. Those of the profile have no terms, and keep some of the queue's. */
 function termsAfter(
   previous: DeclaredQueueView | null,
@@ -70,6 +82,8 @@ export class DeclaredQueues {
   readonly bursts = new FailureBursts();
   readonly deadLetterQueues = new DeadLetterQueues((name) => this.get(name));
   readonly owners = new QueueOwners();
+  /** Changes whenever a queue that has consumers may get the messages of further topics. */
+  topicsVersion = 0;
   readonly #state: QueueState;
   readonly #byName = new SortedMap<DeclaredQueueView>();
   readonly #byAddress = new Map<string, DeclaredQueueView>();
@@ -354,6 +368,7 @@ export class DeclaredQueues {
     this.#count(view, 1);
     this.#sorted = null;
     this.#markDeadLetterQueues(previous, view);
+    if (spreadsTopics(previous, view)) this.topicsVersion += 1;
     this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
     return view;
   }

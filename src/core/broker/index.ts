@@ -150,3 +150,4 @@ export type { BranchTerms, Decision } from './operations/xa-op.ts';
 export { isUnresolved, type UnresolvedBranch } from './xa/branches.ts';
 export { branchBytes, type PreparedBranch } from './xa/stored-branch.ts';
 export { TOO_MANY_BRANCHES } from './two-phase-commit.ts';
+export { hasLossMark, hasQos2InFlight, LOSS_MARK } from './sessions/lost-subscriptions.ts';

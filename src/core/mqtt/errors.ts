@@ -39,6 +39,8 @@ export const mqttErrors = {
     `accepts packets of up to ${max} bytes, but the response has ${bytes}. Raise the client's maximum packet size`,
   LS_MQTT_REFUSED: () =>
     'published a message, but the queue of a subscriber is full and mqtt.queueWhenFull is refuse, or a declared queue is full. The client was disconnected without an acknowledgement, so that it keeps the message. Make sure that the messages are read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax, or the limits of the declared queue',
+  LS_MQTT_DENIED: () =>
+    'published a message that the rules deny. The client was disconnected without an acknowledgement, so that it keeps the message. Allow the topic with `lockstep rule add`, or correct the client',
   LS_MQTT_NO_QUEUE: () =>
     'published to $queue/ with a name that no queue has and no client has subscribed to. The message was refused. Compare the name with `lockstep queue list`',
   LS_MQTT_QUEUE_SIZE: () =>

@@ -55,6 +55,17 @@ export function messageWording(fact: MessageFact): Wording {
         command: 'lockstep clients list',
       };
     }
+    case 'publishDenied': {
+      const [client, user, topic] = [fact.clientId, fact.user, fact.topic].map((text) =>
+        visibleText(JSON.stringify(text)),
+      );
+      return {
+        subject: 'Denied messages',
+        text: `client ${client} (${fact.user === null ? 'anonymous' : `user ${user}`}) was disconnected, because no rule allows it to publish to ${topic}${fact.count > 1 ? '. Other clients were too' : ''}`,
+        todo: 'allow the topic, or correct the client',
+        command: 'lockstep rule list',
+      };
+    }
     case 'clientsNotRead':
       return {
         subject: 'Blocked clients',

@@ -57,6 +57,7 @@ export type ProblemStatus = ReportedStatus &
     failedChecks?: Listed<FailedCheck>;
     unready?: Listed<Unready>;
     blockedClients?: Listed<{ clientId: string; why: string }>;
+    deniedPublishers?: Listed<{ clientId: string; user: string | null; topic: string }>;
     clientMemory?: MemoryUse | undefined;
     memory?: MemoryReport | undefined;
     waitingProducers?: Listed<WaitingProducer>;
@@ -169,6 +170,7 @@ function* messageFacts(active: ProblemStatus, now: number): Generator<ProblemFac
     dropAccounts = [],
     waitingProducers = [],
     blockedClients = [],
+    deniedPublishers = [],
   } = active;
   for (const forward of forwards)
     for (const cause of forwardFindings(forward, now))
@@ -184,6 +186,8 @@ function* messageFacts(active: ProblemStatus, now: number): Generator<ProblemFac
     if (hasRecentDrops(account, now)) yield { cause: 'droppedUnnamed', account };
   const [blocked] = blockedClients;
   if (blocked !== undefined) yield { cause: 'clientsNotRead', count: blockedClients.length, ...blocked };
+  const [denied] = deniedPublishers;
+  if (denied !== undefined) yield { cause: 'publishDenied', count: deniedPublishers.length, ...denied };
   const use = active.clientMemory;
   // From about half on, the server stops reading.
   if (use !== undefined && use.bytes >= 0.45 * use.bytesMax) yield { cause: 'clientMemory', use };

@@ -62,6 +62,7 @@ export type MessageFact =
   | Fact<'producerWaits', { first: WaitingProducer; count: number }>
   | Fact<'droppedUnnamed', { account: DropAccount }>
   | Fact<'clientMemory', { use: MemoryUse }>
+  | Fact<'publishDenied', { clientId: string; user: string | null; topic: string; count: number }>
   | Fact<'clientsNotRead', { clientId: string; why: string; count: number }>
   | Fact<ForwardCause, { forward: ForwardReport; now: number }>;
 

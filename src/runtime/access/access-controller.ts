@@ -14,7 +14,7 @@ import type {
   LoginOffer,
   ScramLogin,
 } from './access.ts';
-import { slashSpellingsOf, virtualTopicsOf } from './destination-rights.ts';
+import { collectedTopicsOf, slashSpellingsOf, virtualTopicsOf } from './destination-rights.ts';
 import type { ClientDirectory } from './directory-access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
 
@@ -41,7 +41,7 @@ export class AccessController implements Access {
   #directory: ClientDirectory | null = null;
   /** Each is replaced if its source in the state is, or if a directory account changes. */
   #userRevocation = { source: {}, userCount: 0 };
-  #permissionRevocation = { source: {} };
+  #permissionRevocation = { source: {}, topicsVersion: 0 };
 
   constructor(deps: AccessDeps) {
     this.#deps = deps;
@@ -68,7 +68,10 @@ export class AccessController implements Access {
 
   get permissionRevocation(): object {
     const source = this.#deps.state().permissionRevocation;
-    if (source !== this.#permissionRevocation.source) this.#permissionRevocation = { source };
+    const topicsVersion = this.#deps.queues?.().topicsVersion ?? 0;
+    const last = this.#permissionRevocation;
+    if (source !== last.source || topicsVersion !== last.topicsVersion)
+      this.#permissionRevocation = { source, topicsVersion };
     return this.#permissionRevocation;
   }
 
@@ -120,7 +123,7 @@ export class AccessController implements Access {
     return (
       acl.maySubscribe(filter) &&
       !this.#deniesSpelling(acl, 'subscribe', plain) &&
-      this.deniedVirtualTopic(identity, plain, topicPrefix) === null
+      this.deniedQueueTopic(identity, plain, topicPrefix) === null
     );
   }
 
@@ -128,12 +131,18 @@ export class AccessController implements Access {
     return this.#deps.options.queueAdmin === 'use' || this.#aclOf(identity).mayAdminister(queue);
   }
 
-  deniedVirtualTopic(identity: ClientIdentity, address: string, topicPrefix = ''): string | null {
-    if (this.#deps.options.virtualTopicRights === 'queue') return null;
+  deniedQueueTopic(identity: ClientIdentity, address: string, topicPrefix = ''): string | null {
+    if (!this.mayDeny) return null;
     const acl = this.#aclOf(identity);
+    const virtual = virtualTopicsOf(address, this.#deps, topicPrefix);
+    const needsRight = this.#deps.options.virtualTopicRights === 'both';
     const isDenied = (topic: string): boolean =>
-      !acl.maySubscribe(topic) || this.#deniesSpelling(acl, 'subscribe', topic);
-    return virtualTopicsOf(address, this.#deps, topicPrefix).find(isDenied) ?? null;
+      acl.denies('subscribe', topic) || this.#deniesSpelling(acl, 'subscribe', topic);
+    return (
+      virtual.find((topic) => isDenied(topic) || (needsRight && !acl.maySubscribe(topic))) ??
+      collectedTopicsOf(address, this.#deps).find(isDenied) ??
+      null
+    );
   }
 
   userIdRule({ user }: ClientIdentity): UserIdRule | null {

@@ -84,7 +84,7 @@ export type LoginOffer = Readonly<{
 export interface Access {
   /** A new object whenever a user may have lost access. Connected clients are then checked again. */
   readonly userRevocation: object;
-  /** A new object whenever a change of rules may have removed permissions. Subscriptions are then checked again. */
+  /** A new object whenever a change of rules or queues may have removed permissions. Subscriptions are then checked again. */
   readonly permissionRevocation: object;
   /** The total cost of all topic checks so far, as the number of rules examined. */
   readonly rulesChecked: number;
@@ -108,8 +108,8 @@ export interface Access {
   maySubscribe(identity: ClientIdentity, filter: string, topicPrefix?: string): boolean;
   /** Returns false if the client may not create or delete this queue, even if it may use it. */
   mayAdminister(identity: ClientIdentity, queue: string): boolean;
-  /** Returns the virtual topic whose rules keep the client from the queue at this address; otherwise null. */
-  deniedVirtualTopic(identity: ClientIdentity, address: string, topicPrefix?: string): string | null;
+  /** Returns the filter of a topic that the queue at this address collects, and whose rules keep the client from it; otherwise null. */
+  deniedQueueTopic(identity: ClientIdentity, address: string, topicPrefix?: string): string | null;
   /** Returns null if senders choose their JMSXUserID. */
   userIdRule(identity: ClientIdentity): UserIdRule | null;
   /** Checks the address of a temporary destination. `subscribe` includes creating it. */

@@ -6,11 +6,11 @@ import {
   virtualTopicOf as byDefault,
   type VirtualTopics,
 } from '../../base/index.ts';
-import { sourceQueueOf } from '../../core/broker/index.ts';
+import { sourceQueueOf, type Broker } from '../../core/broker/index.ts';
 
 export type QueueTopics = Readonly<{
-  /** Returns the filters that a queue collects; null if it does not exist. */
-  queueFilters: (name: string) => readonly string[] | null;
+  /** Returns the broker's current queues. Absent if there are none. */
+  queues?: () => Broker['queues'];
   virtualTopicOf?: VirtualTopics;
 }>;
 
@@ -20,7 +20,7 @@ export type QueueTopics = Readonly<{
  */
 export function virtualTopicsOf(
   address: string,
-  { queueFilters, virtualTopicOf = byDefault }: QueueTopics,
+  { queues, virtualTopicOf = byDefault }: QueueTopics,
   topicPrefix: string,
 ): readonly string[] {
   if (!address.startsWith(QUEUES)) return [];
@@ -28,8 +28,38 @@ export function virtualTopicsOf(
   const written = virtualTopicOf(name);
   const topic = written === undefined ? null : mqttTopicOf(written, 'activemq');
   if (topic === null) return [];
-  const filters = queueFilters(name) ?? [];
+  const filters = queues?.().get(name)?.settings.filters ?? [];
   return filters.some((one) => one.endsWith(topic)) ? filters : [topicPrefix + topic, ...filters];
+}
+
+/** Returns the filters whose messages reach the queue at this address, directly or as dead letters. */
+export function collectedTopicsOf(address: string, { queues }: QueueTopics): readonly string[] {
+  if (queues === undefined || !address.startsWith(QUEUES)) return [];
+  const name = address.slice(QUEUES.length);
+  const own = [...new Set([name, sourceQueueOf(name)])].flatMap(
+    (one) => queues().get(one)?.settings.filters ?? [],
+  );
+  return queues().deadLetterQueues.isNamed(name)
+    ? [...own, ...(namedTopicsOf(queues()).get(name) ?? [])]
+    : own;
+}
+
+/** By the list of all queues, which each change replaces. */
+const namedTopics = new WeakMap<object, ReadonlyMap<string, ReadonlySet<string>>>();
+
+/** Returns the filters of the queues that send to each named dead-letter queue. */
+function namedTopicsOf(queues: Broker['queues']): ReadonlyMap<string, ReadonlySet<string>> {
+  const known = namedTopics.get(queues.all());
+  if (known !== undefined) return known;
+  const found = new Map<string, Set<string>>();
+  for (const { name, settings } of queues.all()) {
+    const named = queues.deadLetterQueues.namedFor(name);
+    if (named === null) continue;
+    for (const filter of settings.filters)
+      found.set(named, (found.get(named) ?? new Set<string>()).add(filter));
+  }
+  namedTopics.set(queues.all(), found);
+  return found;
 }
 
 /**

@@ -36,13 +36,15 @@ export const accessErrors = {
   LS_ACCESS_WILL: (who: string, topic: string) =>
     `(${who}) was refused, because no rule allows it to publish its will message to ${quoted(topic)}. See \`lockstep rule list\``,
   LS_ACCESS_PUBLISH: (who: string, topic: string) =>
-    `(${who}) published to ${quoted(topic)}, but no rule allows it. The message was dropped. See \`lockstep rule list\``,
+    `(${who}) published to ${quoted(topic)}, but no rule allows it. The message was not published. See \`lockstep rule list\``,
   LS_ACCESS_SUBSCRIBE: (who: string, filter: string) =>
-    `(${who}) tried to subscribe to ${quoted(filter)}, but no rule allows it, or one denies a part of it. See \`lockstep rule list\``,
+    `(${who}) tried to subscribe to ${quoted(filter)}, but no rule allows it, or one denies a part of it or a topic that this queue collects. See \`lockstep rule list\``,
   LS_ACCESS_PRIVATE: (who: string) =>
     `(${who}) tried to subscribe to a temporary destination, which only its creator can read. Use an ordinary queue or topic`,
   LS_ACCESS_UNSUBSCRIBED: (who: string, filter: string) =>
     `(${who}) lost its subscription to ${quoted(filter)}, because the rules no longer allow it`,
+  LS_ACCESS_RESUBSCRIBE: (who: string) =>
+    `(${who}) was disconnected, because the rules have removed one of its subscriptions. It must subscribe again`,
   LS_ACCESS_REVOKED: (who: string) =>
     `(${who}) was disconnected, because its user was removed or has a new password`,
   LS_ACCESS_SESSION: (who: string) =>

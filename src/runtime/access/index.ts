@@ -21,3 +21,4 @@ export { accessErrors, describeClient } from './errors.ts';
 export { type AccessOptions } from './options.ts';
 export { ACCESS_DEFAULTS } from './options.ts';
 export { namesBySubject } from './certificate-users.ts';
+export { collectedTopicsOf } from './destination-rights.ts';

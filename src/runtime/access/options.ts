@@ -42,7 +42,7 @@ export const accessOptions = {
   virtualTopicRights: choice(
     'both',
     ['both', 'queue'] as const,
-    'Permissions that a client of any protocol needs to read the queue of a virtual topic, or its dead letters. both: those for the queue and for the topic. queue: only that for the queue, as in ActiveMQ.',
+    'Permissions that a client of any protocol needs to read the queue of a virtual topic, or its dead letters. both: those for the queue and for the topic. queue: only that for the queue, as in ActiveMQ. A rule that denies the topic holds in both cases.',
     { relation: 'same' },
   ),
   queueAdmin: choice(

@@ -1,16 +1,27 @@
 /**
  * Applies changed users and rules to existing clients and sessions. Clients of a removed user are
  * disconnected at once. Sessions lose the subscriptions that are no longer allowed, whether their clients are
- * connected or not. Only a change that can take something away leads to a review. Each turn does a limited
- * part of it, because a million sessions must not stop the messages.
+ * connected or not. Their clients are disconnected, so that they subscribe again and get the refusal. Only a change
+ * that can take something away leads to a review. Each turn does a limited part of it, because a million sessions
+ * must not stop the messages.
  */
 import { turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
-import type { Broker, Op, Session, Subscription } from '../../core/broker/index.ts';
+import {
+  hasLossMark,
+  hasQos2InFlight,
+  LOSS_MARK,
+  type Broker,
+  type Op,
+  type Session,
+  type Subscription,
+} from '../../core/broker/index.ts';
 import { accessErrors, describeClient, type Access, type ClientIdentity } from '../access/index.ts';
 import type { Connection } from './connection.ts';
 
 /** Maximum number of subscriptions that one operation removes. */
 const UNSUBSCRIBE_MAX = 500;
+/** Interval between the attempts to disconnect a client that has lost a subscription. */
+const DISCONNECT_MS = 100;
 
 export type AccessReviewDeps = Readonly<{
   access: Access;
@@ -41,6 +52,11 @@ export class AccessReview {
   #cancel: Cancel | null = null;
   /** Changes when all work is abandoned. */
   #generation = 0;
+  /** The review of all sessions that has not started yet. It also serves later changes. */
+  #nextReview: Steps | null = null;
+  /** The connections that have lost a subscription and are still open, with their sessions. */
+  readonly #uninformed = new Map<Connection, Session>();
+  #cancelDisconnect: Cancel | null = null;
 
   constructor(deps: AccessReviewDeps) {
     this.#deps = deps;
@@ -52,6 +68,7 @@ export class AccessReview {
   check(): void {
     const { access, propose, isDraining } = this.#deps;
     if (isDraining()) return;
+    this.#disconnectSoon();
     if (access.userRevocation !== this.#lastUsersLost) {
       this.#lastUsersLost = access.userRevocation;
       this.#begin(this.#reviewClients());
@@ -63,12 +80,15 @@ export class AccessReview {
     // A subscription that was granted before the change may not be committed yet. When this barrier is
     // committed, everything proposed earlier is too.
     propose({ type: 'barrier' }, () => {
-      if (generation === this.#generation) this.#begin(this.#reviewSessions());
+      if (generation === this.#generation && this.#nextReview === null)
+        this.#begin((this.#nextReview = this.#reviewSessions()));
     });
   }
 
   /** Checks the session of a client that has just connected, because it may have belonged to another user. */
   checkSession(session: Session): void {
+    // Its CONNACK can't tell it yet.
+    if (hasLossMark(session) && hasQos2InFlight(session)) this.#inform(session);
     if (this.#deps.access.mayDeny && session.subscriptions.size > 0)
       this.#begin(this.#reviewSession(session));
   }
@@ -77,6 +97,9 @@ export class AccessReview {
   clear(): void {
     this.#cancel?.();
     this.#cancel = null;
+    this.#cancelDisconnect?.();
+    this.#cancelDisconnect = null;
+    this.#nextReview = null;
     this.#work = [];
     this.#generation += 1;
     this.#lastUsersLost = null;
@@ -120,6 +143,7 @@ export class AccessReview {
 
   *#reviewSessions(): Generator<number> {
     const { broker, bySession } = this.#deps;
+    this.#nextReview = null;
     for (const session of broker.sessions()) yield* this.#reviewSession(session);
     for (const session of bySession.keys()) if (!session.isDurable) yield* this.#reviewSession(session);
     yield* this.#reviewProtocols();
@@ -138,7 +162,8 @@ export class AccessReview {
     let denied: Subscription[] = [];
     yield 1;
     for (const subscription of session.subscriptions.values()) {
-      if (!access.maySubscribe(identity, subscription.filter)) denied.push(subscription);
+      const { filter } = subscription;
+      if (filter !== LOSS_MARK.filter && !access.maySubscribe(identity, filter)) denied.push(subscription);
       if (denied.length === UNSUBSCRIBE_MAX) {
         this.#unsubscribe(session, identity, denied);
         denied = [];
@@ -157,7 +182,39 @@ export class AccessReview {
     if (first === undefined || !exists) return;
     const who = describeClient(identity.user, clientId);
     warn('LS_ACCESS_UNSUBSCRIBED', accessErrors.LS_ACCESS_UNSUBSCRIBED(who, first.filter));
-    if (isDurable) propose({ type: 'unsubscribe', clientId, filters }, null);
-    else broker.unsubscribeLocal(session, filters);
+    if (isDurable) {
+      propose({ type: 'subscribe', clientId, subscriptions: [LOSS_MARK] }, null);
+      propose({ type: 'unsubscribe', clientId, filters }, () => this.#inform(session));
+    } else {
+      broker.unsubscribeLocal(session, filters);
+      this.#inform(session);
+    }
+  }
+
+  #inform(session: Session): void {
+    const connection = this.#deps.bySession.get(session);
+    if (connection !== undefined) this.#uninformed.set(connection, session);
+    this.#disconnectSoon();
+  }
+
+  #disconnectSoon(): void {
+    if (this.#uninformed.size > 0)
+      this.#cancelDisconnect ??= this.#deps.clock.after(DISCONNECT_MS, () => this.#begin(this.#disconnect()));
+  }
+
+  /** A session that ends with its connection first delivers its messages. */
+  *#disconnect(): Generator<number> {
+    for (const [connection, session] of this.#uninformed) {
+      const isKept = session.isDurable && session.expirySeconds > 0;
+      if (connection.isOpen && (isKept || session.queue.length === 0) && !hasQos2InFlight(session)) {
+        const who = describeClient(connection.identity?.user ?? null, session.clientId);
+        const error = { code: 'LS_ACCESS_RESUBSCRIBE', text: accessErrors.LS_ACCESS_RESUBSCRIBE(who) };
+        connection.close({ type: 'accessRevoked', error });
+      }
+      if (!connection.isOpen) this.#uninformed.delete(connection);
+      yield 1;
+    }
+    this.#cancelDisconnect = null;
+    this.#disconnectSoon();
   }
 }

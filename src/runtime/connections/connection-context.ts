@@ -7,6 +7,7 @@ import type { ClientRegistry } from './client-registry.ts';
 import type { Connection } from './connection.ts';
 import type { DisconnectReason, ConnectionError } from './disconnect-reason.ts';
 import type { ClientAdmission } from './client-admission.ts';
+import type { DeniedPublishers } from './denied-publishers.ts';
 import type { WorkQueue } from './work-queue.ts';
 import type { MemoryPool } from './memory-budget.ts';
 import type { ConnectionOptions } from './options.ts';
@@ -17,6 +18,7 @@ import type { SpaceGate } from './space-gate.ts';
 export interface ConnectionContext {
   readonly broker: Broker;
   readonly clientAdmission: ClientAdmission;
+  readonly deniedPublishers: DeniedPublishers;
   /** The clients of the same protocol. */
   readonly clients: ClientRegistry;
   readonly clock: Clock;

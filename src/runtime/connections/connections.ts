@@ -21,6 +21,7 @@ import type { Successor } from '../pair/index.ts';
 import type { Proposals } from '../proposals.ts';
 import { TrafficCounters } from '../sys/index.ts';
 import { AccessReview } from './access-review.ts';
+import { DeniedPublishers } from './denied-publishers.ts';
 import { Backpressure } from './backpressure.ts';
 import { ClientRegistry } from './client-registry.ts';
 import type { Connection } from './connection.ts';
@@ -82,6 +83,7 @@ export class Connections {
   readonly #warnings: ThrottledWarnings;
   readonly #pairClock: PairClock;
   readonly #review: AccessReview;
+  readonly deniedPublishers: DeniedPublishers;
   readonly #sweep: RetainedSweep;
   readonly #drain: Drain;
   readonly #pending: PendingProposals;
@@ -109,6 +111,7 @@ export class Connections {
   onClaimed: (at: number) => void = () => undefined;
 
   constructor(deps: ConnectionsDeps) {
+    this.deniedPublishers = new DeniedPublishers(deps.access, deps.clock);
     const { access, broker, clock, log, options, proposals, protocols } = deps;
     this.#deps = deps;
     this.#listeners = new ClientListeners(deps.listeners);
@@ -441,6 +444,7 @@ export class Connections {
     });
     return {
       broker,
+      deniedPublishers: this.deniedPublishers,
       clientAdmission: new ClientAdmission({
         access,
         broker,

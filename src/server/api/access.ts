@@ -36,6 +36,7 @@ import { SortedMap, type Op } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
+import { refusedConsumers } from '../doctor/refused-consumers.ts';
 import { literalWarning, RuleChecks } from '../doctor/rule-checks.ts';
 import { accessApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
@@ -234,7 +235,9 @@ async function warningOf(
     return stored.type === 'addRule' ? literalWarning(server, stored.rule) : null;
   if (stored.type === 'addUser' || stored.type === 'joinGroup') return turns.run(checks.ofUser(stored.name));
   if (stored.type !== 'addRule' || typed.type !== 'addRule') return null;
-  const why = await turns.run(checks.ofRule(stored.rule));
+  // The consumers come first, because they are about to be disconnected.
+  const why =
+    (await turns.run(refusedConsumers(server, stored.rule))) ?? (await turns.run(checks.ofRule(stored.rule)));
   // Each rule of a file would wait for the timeout.
   if (
     why !== null ||

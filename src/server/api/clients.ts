@@ -12,7 +12,7 @@ import {
   resultSchema,
   timestamp,
 } from '../../admin/index.ts';
-import type { DeclaredQueueView, Session } from '../../core/broker/index.ts';
+import { hasLossMark, LOSS_MARK, type DeclaredQueueView, type Session } from '../../core/broker/index.ts';
 import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
@@ -237,7 +237,7 @@ function detailsOf(
   let bytes = 0;
   for (const [filter, { qos }] of session?.subscriptions ?? []) {
     if (filters.length === CLIENTS_MAX || bytes > NAMES_BYTES_MAX) break;
-    filters.push({ filter, qos });
+    if (filter !== LOSS_MARK.filter) filters.push({ filter, qos });
     bytes += filter.length;
   }
   const left = connections.lastDisconnectOf(clientId) ?? (session === null ? amqpLeft : null);
@@ -438,7 +438,7 @@ export function clientRowOf(
     unusedSince: detachedAt,
     ...(awayTimes.isUnknown(detachedAt) ? { hasLeftEarlier: true } : {}),
     endsAt: expiresAt,
-    subscriptions: subscriptions.size,
+    subscriptions: subscriptions.size - Number(hasLossMark(client)),
     queuedMessages: queue.length,
     queuedBytes: queue.bytes,
     isDurable,

@@ -264,6 +264,13 @@ export const statusEndpoint = endpoint({
     blockedClients: listOf(z.object({ clientId: z.string(), why: z.string() }))
       .optional()
       .describe('Up to ten clients that are not read, because too many of their messages wait.'),
+    deniedPublishers: listOf(
+      z.object({ clientId: z.string(), user: z.string().nullable(), topic: z.string() }),
+    )
+      .optional()
+      .describe(
+        'Up to ten MQTT 3 clients that were recently disconnected for a message that the rules still deny.',
+      ),
     memory: z.object({
       limit: z
         .object({
@@ -388,6 +395,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const salvage = server.salvage.pending();
   const report = server.settings.report();
   const certificate = firstToExpire(server.certificates);
+  const deniedPublishers = server.connections.deniedPublishers.list();
   const clientMemory = server.amqp.memoryUse;
   const waitingProducers = connections.spaceGate.lasting.slice(0, WAITING_MAX);
   const unsentAlerts = server.triggers.unsent();
@@ -430,6 +438,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(xaBranches && { xaBranches }),
     ...(clientMemory === null ? {} : { clientMemory }),
     ...(server.amqp.blockedClients.length === 0 ? {} : { blockedClients: server.amqp.blockedClients }),
+    ...(deniedPublishers.length === 0 ? {} : { deniedPublishers }),
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
     ...(waitingProducers.length === 0 ? {} : { waitingProducers }),
     ...(unsentAlerts.length === 0 ? {} : { unsentAlerts }),

@@ -13,7 +13,7 @@ export type ListedClient = Pick<
 > &
   Readonly<{
     queue: Readonly<{ length: number; bytes: number }>;
-    subscriptions: Readonly<{ size: number }>;
+    subscriptions: Readonly<{ size: number; has?: (filter: string) => boolean }>;
     /** Absent for MQTT. */
     amqp?: AmqpParts;
   }>;

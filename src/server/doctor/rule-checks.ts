@@ -15,8 +15,9 @@ import { warningFinding, type Finding } from '../../core/doctor/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import { refusedConsumers } from './refused-consumers.ts';
 
-type Deps = Pick<ServerCore, 'broker' | 'amqp'> & Readonly<{ profile: Profile; clock: Clock }>;
+type Deps = Pick<ServerCore, 'broker' | 'amqp' | 'access'> & Readonly<{ profile: Profile; clock: Clock }>;
 
 const FINDINGS_MAX = 20;
 /** The other server waits for `doctor`. */
@@ -106,7 +107,7 @@ export async function ruleFindings(deps: Deps): Promise<Finding[]> {
   const [checks, turns, end] = [new RuleChecks(deps), turnsOf(clock), clock.now() + DOCTOR_MS_MAX];
   const findings: Finding[] = [];
   for (const [n, rule] of broker.access.rules().entries()) {
-    if (findings.length === FINDINGS_MAX || clock.now() > end)
+    if (findings.length >= FINDINGS_MAX || clock.now() > end)
       return [
         ...findings,
         warningFinding(
@@ -116,6 +117,15 @@ export async function ruleFindings(deps: Deps): Promise<Finding[]> {
         ),
       ];
     await turns.spend(1);
+    const refused = rule.effect === 'deny' ? await turns.run(refusedConsumers(deps, rule)) : null;
+    if (refused !== null)
+      findings.push(
+        warningFinding(
+          'rules',
+          `The rule ${ruleText(rule)}: ${refused}.`,
+          "If they need the queue, narrow the rule or the queue's `from`.",
+        ),
+      );
     const why =
       (await turns.run(checks.ofRule(rule))) ??
       whyUnused(deps, rule) ??

@@ -107,7 +107,6 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
     access: (broker) =>
       new AccessController({
         state: () => broker.access,
-        queueFilters: () => null,
         options: { ...profile.access, anonymous: 'allow' },
         hashing: new NodeScrypt(),
         key: key(),

@@ -82,7 +82,6 @@ class Rig {
 
   constructor(options: Partial<AccessOptions> = {}) {
     this.gate = new AccessController({
-      queueFilters: () => null,
       state: () => this.state,
       options: {
         ...ACCESS_DEFAULTS,
@@ -343,7 +342,6 @@ test('a generated password does not wait behind those that take long, and is rem
     pbkdf2: () => expect.unreachable('no password here is from Mosquitto'),
   };
   const gate = new AccessController({
-    queueFilters: () => null,
     state: () => rig.state,
     options: { ...ACCESS_DEFAULTS, anonymous: 'deny' },
     hashing: slow,
@@ -401,7 +399,6 @@ test('a flood is refused beyond a bound, and a hash that fails is no verdict', a
   expect(said(await (flood.at(-1) as Promise<LoginResult>))).toBe('busy LS_ACCESS_BUSY');
   const noMemory = (): Promise<never> => Promise.reject(new Error('no memory'));
   const failing = new AccessController({
-    queueFilters: () => null,
     state: () => rig.state,
     options: { ...ACCESS_DEFAULTS, anonymous: 'deny' },
     hashing: { scrypt: noMemory, pbkdf2: noMemory },

@@ -121,7 +121,6 @@ class Rig {
       this.ldap,
     );
     this.access = new AccessController({
-      queueFilters: () => null,
       state: () => this.state,
       options: { ...ACCESS_DEFAULTS, passwordless: 'allow', certificateNames: 'any' },
       hashing: { scrypt, pbkdf2: scrypt },

@@ -5,7 +5,7 @@
 import { scryptSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { DEFAULT_SCRYPT_COST, type AccessOp, type Rule } from '../../../src/core/access/index.ts';
-import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
+import { Broker, LOSS_MARK, plainSubscription } from '../../../src/core/broker/index.ts';
 import type { PasswordHashing } from '../../../src/ports/index.ts';
 import {
   connectPacket,
@@ -17,6 +17,7 @@ import {
   subscribePacket,
   type MemoryClient,
 } from '../../support/memory/connection-harness.ts';
+import { collecting } from './jms/small-queue.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const SALT = Buffer.from('a salt of 16 byt');
@@ -43,12 +44,14 @@ class Hashing implements PasswordHashing {
   }
 }
 
+type MqttSettings = ConstructorParameters<typeof ConnectionHarness>[0];
+
 class Guarded extends ConnectionHarness {
   readonly hashing: Hashing;
 
-  constructor(access: ConnectionHarnessDeps['access'] = {}, broker = new Broker()) {
+  constructor(access: ConnectionHarnessDeps['access'] = {}, broker = new Broker(), mqtt: MqttSettings = {}) {
     const hashing = new Hashing();
-    super({}, broker, { access, hashing });
+    super(mqtt, broker, { access, hashing });
     this.hashing = hashing;
   }
 
@@ -56,8 +59,9 @@ class Guarded extends ConnectionHarness {
     users: readonly string[],
     rules: readonly string[] = [],
     access: ConnectionHarnessDeps['access'] = {},
+    mqtt: MqttSettings = {},
   ): Promise<Guarded> {
-    const server = new Guarded(access);
+    const server = new Guarded(access, new Broker(), mqtt);
     await server.connections.open();
     server.change(...users.map((name) => userOp(name)), ...rules.map((words) => ruleOp('addRule', words)));
     return server;
@@ -148,7 +152,7 @@ test('the name in the certificate that a stream brings is the user, with the rig
   await server.say(press, publishPacket('press/heat', 'm', 1));
   expect(server.codes()).toEqual([]);
   await server.say(press, publishPacket('pump/heat', 'm', 2));
-  expect(server.codes()).toEqual(['LS_ACCESS_PUBLISH']);
+  expect(server.codes()).toEqual(['LS_ACCESS_PUBLISH', 'LS_MQTT_DENIED']);
   for (const [name, code] of [
     ['ghost', 'LS_ACCESS_CERTIFICATE'],
     [null, 'LS_ACCESS_ANONYMOUS'],
@@ -222,8 +226,35 @@ test('a password found right during a drain lets its client in after an undrain,
   expect([stays.received(), removed.received()]).toEqual(['20020000', '20020005']);
 });
 
-test('a message that must not be published is acknowledged, reaches nobody, and is told of without its payload [MQTT-3.3.5-2]', async () => {
-  const server = await Guarded.open(['ann', 'eve'], ['allow ann both #', 'allow eve publish ok']);
+test.each([1, 2] as const)(
+  'a denied message with QoS %d ends the connection after the earlier acknowledgements, and is a problem until a rule allows it [MQTT-3.3.5-2]',
+  async (qos) => {
+    const server = await Guarded.open(['ann', 'eve'], ['allow ann both #', 'allow eve publish ok']);
+    const ann = await server.in('ann', 'a');
+    await server.say(ann, subscribePacket(1, '#'));
+    const eve = await server.in('eve', 'e', { isDurable: true });
+    expect([await server.say(eve, publishPacket('no', 'x')), eve.isOpen]).toEqual([[], true]);
+    expect(server.connections.deniedPublishers.list()).toEqual([]);
+    const packets = [
+      publishPacket('ok', 'before', 1),
+      publishPacket('no', 'x', 2, false, qos),
+      publishPacket('ok', 'after', 3),
+    ];
+    expect([await server.say(eve, ...packets), eve.isOpen]).toEqual([['40020001'], false]);
+    expect(ann.packets()).toEqual(['ok=before q1 #1']);
+    expect(server.connections.deniedPublishers.list()).toEqual([{ clientId: 'e', user: 'eve', topic: 'no' }]);
+    server.change(addRule('allow eve publish no'));
+    expect(server.connections.deniedPublishers.list()).toEqual([]);
+  },
+);
+
+test('with whenDenied: drop, a message that must not be published is acknowledged, reaches nobody, and is told of without its payload [MQTT-3.3.5-2]', async () => {
+  const server = await Guarded.open(
+    ['ann', 'eve'],
+    ['allow ann both #', 'allow eve publish ok'],
+    {},
+    { whenDenied: 'drop' },
+  );
   const ann = await server.in('ann', 'a');
   await server.say(ann, subscribePacket(1, '#'));
   const eve = await server.in('eve', 'e', { isDurable: true });
@@ -244,7 +275,7 @@ test('a message that must not be published is acknowledged, reaches nobody, and 
   const told = server.lines.filter(({ code }) => code === 'LS_ACCESS_PUBLISH');
   expect(told).toHaveLength(1);
   expect(told[0]?.text).toBe(
-    'A client (user "eve", client "e") published to "no", but no rule allows it. The message was dropped. See `lockstep rule list`',
+    'A client (user "eve", client "e") published to "no", but no rule allows it. The message was not published. See `lockstep rule list`',
   );
   expect(JSON.stringify(server.lines)).not.toContain('payload');
 });
@@ -366,18 +397,81 @@ test('when rules change, subscriptions that they do not allow any more end: of c
   await turn();
   server.change(addRule('deny ann subscribe b/secret'));
   await server.clock.run(1_000);
-  server.proposals.commit();
+  await settled(server);
+  expect([durable.isOpen, clean.isOpen]).toEqual([false, false]);
+  expect(server.codes()).toEqual(expect.arrayContaining(['LS_ACCESS_UNSUBSCRIBED', 'LS_ACCESS_RESUBSCRIBE']));
   const writer = await server.in('eve', 'w');
   await server.say(writer, publishPacket('b/x', 'no', 1), publishPacket('a', 'yes', 2));
-  expect([durable.packets(), clean.packets()]).toEqual([['a=yes q1 #1'], ['a=yes q1 #1']]);
+  for (const clientId of ['durable', 'away']) {
+    // A CONNACK can be lost, so only a SUBSCRIBE ends this.
+    await server.login('ann', clientId, { isDurable: true });
+    const { client, answer } = await server.login('ann', clientId, { isDurable: true });
+    expect(answer.slice(0, 8)).toBe(NO_SESSION);
+    expect(answer).toContain(Buffer.from('yes').toString('hex'));
+    expect(answer).not.toContain(Buffer.from('no').toString('hex'));
+    await settled(server);
+    expect(await server.say(client, subscribePacket(1, 'b/#'))).toEqual(['9003000180']);
+    expect((await server.login('ann', clientId, { isDurable: true })).answer.slice(0, 8)).toBe(
+      SESSION_PRESENT,
+    );
+  }
+});
+
+const subscriptionCount = ({ broker }: Guarded): number =>
+  [...(broker.sessionOf('c')?.subscriptions.keys() ?? [])].filter((one) => one !== LOSS_MARK.filter).length;
+
+const [NO_SESSION, SESSION_PRESENT] = ['20020000', '20020100'];
+
+async function settled(server: Guarded): Promise<void> {
+  for (let round = 0; round < 3; round += 1) {
+    server.proposals.commit();
+    await server.clock.run(200);
+  }
+}
+
+test('a client that has lost a subscription first finishes its QoS 2, and reads what would end with its session', async () => {
+  const server = await Guarded.open(['ann'], ['allow ann both #']);
+  const [away, clean] = [
+    await server.in('ann', 'away', { isDurable: true }),
+    await server.in('ann', 'clean'),
+  ];
+  for (const client of [away, clean]) await server.say(client, subscribePacket(1, 'b'));
+  await server.say(clean, subscribePacket(2, 'a'));
+  await server.say(away, publishPacket('a', 'x', 7, false, 2));
+  away.dropConnection();
+  await turn();
+  server.change(addRule('deny ann subscribe b'));
+  await settled(server);
   const back = await server.login('ann', 'away', { isDurable: true });
-  expect(back.answer).toContain(Buffer.from('yes').toString('hex'));
-  expect(back.answer).not.toContain(Buffer.from('no').toString('hex'));
-  expect(server.codes()).toContain('LS_ACCESS_UNSUBSCRIBED');
-  // Lost subscriptions don't return with the permission.
-  server.change(removeRule('deny ann subscribe b/secret'));
-  await server.say(writer, publishPacket('b/x', 'later', 3));
-  expect(clean.packets()).toEqual([]);
+  await settled(server);
+  expect([back.answer, back.client.isOpen, clean.isOpen]).toEqual([SESSION_PRESENT, true, true]);
+  await server.say(back.client, pubrelPacket(7));
+  await server.say(clean, pubackPacket(1));
+  await settled(server);
+  expect([back.client.isOpen, clean.isOpen]).toEqual([false, false]);
+  expect((await server.login('ann', 'away', { isDurable: true })).answer).toBe(NO_SESSION);
+});
+
+test('a consumer loses a queue that starts to collect a denied topic', async () => {
+  const server = await Guarded.open(
+    ['ann'],
+    ['allow ann subscribe $queue/#', 'deny ann subscribe plant/secret/#'],
+  );
+  const collect = (from: string): void => {
+    server.proposals.propose(collecting('alarms', from), null);
+    server.proposals.commit();
+  };
+  collect('plant/7/alarm');
+  const ann = await server.in('ann', 'a');
+  expect(await server.say(ann, subscribePacket(1, '$queue/alarms'))).toEqual(['9003000101']);
+  await settled(server);
+  expect(ann.isOpen).toBe(true);
+  collect('plant/+/alarm');
+  await settled(server);
+  expect(ann.isOpen).toBe(false);
+  const again = await server.in('ann', 'a');
+  for (const filter of ['$queue/alarms', '$share/g/$queue/alarms', '$queue/DLQ.alarms'])
+    expect(await server.say(again, subscribePacket(1, filter))).toEqual(['9003000180']);
 });
 
 test('a thousand sessions that wait lose what they must, some at a time', async () => {
@@ -400,7 +494,7 @@ test('a thousand sessions that wait lose what they must, some at a time', async 
   }
   server.proposals.commit();
   const subscribed = (): number =>
-    [...server.broker.sessions()].filter((session) => session.subscriptions.size > 0).length;
+    [...server.broker.sessions()].filter((session) => session.subscriptions.has('x')).length;
   expect(subscribed()).toBe(1_200);
   server.change(addRule('deny * subscribe x'));
   expect(subscribed()).toBeGreaterThan(0);
@@ -455,8 +549,9 @@ test('one client with thousands of subscriptions is looked at piece by piece, an
   const { looked, turns } = await longestTurn(server);
   expect(looked).toBeLessThan(1_100);
   expect(turns).toBeGreaterThan(4);
-  expect(server.broker.sessionOf('c')?.subscriptions.size).toBe(0);
-  expect(client.isOpen).toBe(true);
+  expect([...(server.broker.sessionOf('c')?.subscriptions.values() ?? [])]).toEqual([LOSS_MARK]);
+  await settled(server);
+  expect(client.isOpen).toBe(false);
 });
 
 test('a connected client loses subscriptions when its user leaves a group, or joins one that is denied', async () => {
@@ -472,7 +567,7 @@ test('a connected client loses subscriptions when its user leaves a group, or jo
   const countAfter = async (...ops: AccessOp[]): Promise<number | undefined> => {
     server.change(...ops);
     await longestTurn(server);
-    return server.broker.sessionOf('c')?.subscriptions.size;
+    return subscriptionCount(server);
   };
   expect(await countAfter()).toBe(2);
   expect(await countAfter({ type: 'joinGroup', name: 'ann', group: 'Trainees' })).toBe(1);
@@ -503,7 +598,7 @@ test('a subscription that was granted before a rule came, and is committed after
   server.proposals.commit();
   await server.clock.run(100);
   server.proposals.commit();
-  expect(server.broker.sessionOf('c')?.subscriptions.size).toBe(0);
+  expect(subscriptionCount(server)).toBe(0);
 });
 
 test('a server that begins to serve looks at all that was changed while another served', async () => {
@@ -514,17 +609,17 @@ test('a server that begins to serve looks at all that was changed while another 
   const change = addRule('deny * both x');
   first.proposals.propose({ type: 'access', change }, null);
   first.proposals.commit();
-  expect(first.broker.sessionOf('c')?.subscriptions.size).toBe(1);
+  expect(subscriptionCount(first)).toBe(1);
   const second = new Guarded({}, first.broker);
   await second.connections.open();
   second.proposals.commit();
   await second.clock.run(100);
   second.proposals.commit();
-  expect(second.broker.sessionOf('c')?.subscriptions.size).toBe(0);
+  expect(subscriptionCount(second)).toBe(0);
 });
 
 test('rules that let a client have less are in force for the messages that it publishes next', async () => {
-  const server = await Guarded.open(['ann']);
+  const server = await Guarded.open(['ann'], [], {}, { whenDenied: 'drop' });
   const ann = await server.in('ann', 'c');
   await server.say(ann, subscribePacket(1, 't'));
   expect(await server.say(ann, publishPacket('t', 'one', 1))).toEqual(['40020001', 't=one q1 #1']);

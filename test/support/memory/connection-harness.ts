@@ -298,7 +298,7 @@ export const accessTo = (
   new AccessController({
     state: () => broker.access,
     options: { ...ACCESS_DEFAULTS, ...options },
-    queueFilters: (name) => broker.queues.get(name)?.settings.filters ?? null,
+    queues: () => broker.queues,
     dottedPrefixes: [''],
     hashing,
     key: Buffer.alloc(32, 1),

@@ -33,6 +33,8 @@ export type SessionLimits = Readonly<{
   topic: TopicLimits;
   /** Per client. */
   subscriptionsMax: number;
+  /** For MQTT 3.1.1, which can't refuse a message that the rules deny. */
+  whenDenied: 'disconnect' | 'drop';
   retained: RetainedBounds;
   capabilities: Capabilities;
 }>;
@@ -112,6 +114,8 @@ export type MqttSessionDeps = Readonly<{
   warn: Warn;
   /** Called for a message that is not published, if its client can't be told. */
   onDiscarded?: () => void;
+  /** Called when the client is disconnected because it may not publish to this topic. */
+  onDenied?: (topic: string) => void;
   /** Cache for packets that go to many clients; null: none. */
   publishCache: PublishCache | null;
 }>;

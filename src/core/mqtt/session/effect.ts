@@ -15,7 +15,7 @@ export type ClientReply = Readonly<
 >;
 
 /** The answer to a message whatever the outcome is. Without one, the outcome decides. */
-export type AckVerdict = Reason | QueueRefusal;
+export type AckVerdict = Reason | QueueRefusal | 'denied';
 
 /**
  * The answer to send once an operation is committed. The proposer keeps it and returns it with the outcome.

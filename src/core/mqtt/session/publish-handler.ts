@@ -53,7 +53,14 @@ const QUEUE_REFUSALS = {
 
 export type PublishHandlerDeps = Pick<
   MqttSessionDeps,
-  'limits' | 'retainedExcess' | 'whyNoMemory' | 'isDiskFull' | 'queueRefusal' | 'warn' | 'onDiscarded'
+  | 'limits'
+  | 'retainedExcess'
+  | 'whyNoMemory'
+  | 'isDiskFull'
+  | 'queueRefusal'
+  | 'warn'
+  | 'onDiscarded'
+  | 'onDenied'
 > &
   Readonly<{ permissions: () => TopicPermissions }>;
 
@@ -73,6 +80,8 @@ export class PublishHandler {
   readonly #received = new Set<number>();
   /** True if the client has ever asked not to get its own messages. */
   #isNoLocal: boolean;
+  /** True from a denied message until the disconnection that answers it. */
+  #isDenied = false;
 
   constructor(client: SessionClient, session: ClientSession, deps: PublishHandlerDeps) {
     this.#client = client;
@@ -96,6 +105,8 @@ export class PublishHandler {
     const excess = packet.topic === '' ? null : excessOf(packet.topic, this.#deps.limits.topic);
     if (excess !== null) return this.#rejectLongTopic(packet, excess);
     const address = this.#aliases.topicOf(packet);
+    // It would get no acknowledgement, and so be published again after each reconnection.
+    if (qos !== 0 && this.#isDenied) return { type: 'nothing' };
     if (qos !== 0) this.#count(packetId);
     const content = this.#contentOf(packet, address, now);
     // A repeat was checked when the message first arrived, and its identifier stays in use until it is
@@ -111,7 +122,7 @@ export class PublishHandler {
     const refusal = this.#deps.queueRefusal(content);
     if (isRepeat && (!isAllowed || isInvalidUtf8 || overLimit !== null || isUnstored || refusal !== null))
       return this.#reject(qos, packetId, REASON.success);
-    if (!isAllowed) return this.#rejectUnauthorized(packet);
+    if (!isAllowed) return this.#rejectUnauthorized(packet, address);
     if (isInvalidUtf8) return this.#rejectInvalidUtf8(packet);
     if (refusal !== null && qos !== 0) return this.#reject(qos, packetId, refusal);
     if (refusal === 'selectors') this.#deps.warn('LS_MQTT_SELECTORS', mqttErrors.LS_MQTT_SELECTORS());
@@ -182,6 +193,8 @@ export class PublishHandler {
     { type, packetId, verdict }: Extract<PendingPublishAck, { type: 'puback' | 'pubrec' }>,
     outcome: OpOutcome,
   ): ClientReply {
+    if (verdict === 'denied')
+      return { type: 'close', finalBytes: null, code: 'LS_MQTT_DENIED', text: mqttErrors.LS_MQTT_DENIED() };
     if (typeof verdict === 'string') {
       const { code, reason, reasonString } = QUEUE_REFUSALS[verdict];
       const text = mqttErrors[code]();
@@ -279,18 +292,19 @@ export class PublishHandler {
   }
 
   /**
-   * Refuses a message that the client may not publish. MQTT 3.1.1 can't report this, so the message is
-   * acknowledged and dropped. The specification would also allow closing the connection, but the client would
-   * send the message again each time and never get past it. Source: MQTT-3.3.5-2; MQTT 5.0 §3.4.2.1.
+   * Refuses a message that the client may not publish. MQTT 3.1.1 can only close the connection, or acknowledge
+   * what is dropped. Source: MQTT-3.3.5-2; MQTT 5.0 §3.4.2.1.
    */
-  #rejectUnauthorized({ qos, packetId }: Publish): SessionEffect {
-    if (qos === 0 || this.#client.writer.level !== 5) this.#deps.onDiscarded?.();
-    if (qos === 0) return { type: 'nothing' };
-    return this.#reject(
-      qos,
-      packetId,
-      this.#client.writer.level === 5 ? REASON.notAuthorized : REASON.success,
-    );
+  #rejectUnauthorized({ qos, packetId }: Publish, topic: string): SessionEffect {
+    if (qos !== 0 && this.#client.writer.level === 5)
+      return this.#reject(qos, packetId, REASON.notAuthorized);
+    if (qos === 0 || this.#deps.limits.whenDenied === 'drop') {
+      this.#deps.onDiscarded?.();
+      return qos === 0 ? { type: 'nothing' } : this.#reject(qos, packetId, REASON.success);
+    }
+    this.#isDenied = true;
+    this.#deps.onDenied?.(topic);
+    return this.#reject(qos, packetId, 'denied');
   }
 
   /** Source: MQTT 5.0 §3.3.2.3.2. */

@@ -182,8 +182,11 @@ export class Addressing {
     const collects =
       use === 'receive' ||
       (this.virtualTopicOf(destination) !== undefined && broker.queues.get(name) === null);
-    const topic = collects ? access.deniedVirtualTopic(identity, address, topicPrefix) : null;
-    if (topic !== null) return refusal('LS_AMQP_DENIED', 'denied', 'subscribe', topic);
+    const topic = collects ? access.deniedQueueTopic(identity, address, topicPrefix) : null;
+    if (topic !== null) {
+      const text = `the queue ${quoted(name)} collects ${quoted(topic)}, and the rules do not allow it to subscribe to all of that. See \`lockstep rule list\``;
+      return new Refusal('LS_AMQP_DENIED', 'denied', text);
+    }
     if (
       use === 'send'
         ? access.mayPublish(identity, address)

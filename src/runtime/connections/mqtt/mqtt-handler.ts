@@ -5,6 +5,9 @@
  */
 import { assert, ownCopy, required, unreachable } from '../../../base/index.ts';
 import {
+  hasLossMark,
+  hasQos2InFlight,
+  LOSS_MARK,
   NO_SENDER,
   subscriptionKey,
   wantsRetained,
@@ -72,6 +75,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   #pendingAcks = 0;
   /** The client has left, and gets only these answers. */
   #isSendingLastAcks = false;
+  /** The client was told that it has no session, because the rules had removed a subscription. */
+  #mustSubscribe = false;
   #publishedAt = -Infinity;
 
   constructor(
@@ -97,6 +102,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       isDiskFull: () => context.isDiskFull(),
       queueRefusal: context.queueRefusal,
       onDiscarded: () => void (context.traffic.discarded += 1),
+      onDenied: (topic) =>
+        context.deniedPublishers.record(required(connection.identity, 'the identity of a publisher'), topic),
       warn: (code, text) => context.warn(connection, { code, text }),
       publishCache,
     });
@@ -250,7 +257,15 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     const packet = this.#next();
     if (packet === null) return null;
     this.#context.traffic.packetsIn += 1;
+    if (this.#mustSubscribe && packet.type === 'subscribe') this.#removeLossMark();
     return this.#protocol.step(packet, this.#context.pairClock.now());
+  }
+
+  /** Only a SUBSCRIBE shows that the CONNACK has arrived. */
+  #removeLossMark(): void {
+    this.#mustSubscribe = false;
+    const { clientId } = this.#attached().session;
+    this.#context.propose({ type: 'unsubscribe', clientId, filters: [LOSS_MARK] }, null);
   }
 
   /**
@@ -512,7 +527,11 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   #attach({ op, settings }: Opening, opened: Extract<OpOutcome, { type: 'opened' }>): void {
     const { broker } = this.#context;
     const session = opened.isDurable ? broker.attach(op.clientId) : broker.openLocal(op.clientId, op.queue);
-    const connack = this.#protocol.opened(opened, session);
+    this.#mustSubscribe = hasLossMark(session) && !hasQos2InFlight(session);
+    const connack = this.#protocol.opened(
+      this.#mustSubscribe ? { ...opened, isPresent: false } : opened,
+      session,
+    );
     for (const name of session.subscriptions.keys()) this.#memory.add(name);
     this.#deliverer = new Deliverer({
       connection: this.#connection,

@@ -96,6 +96,12 @@ export const mqttOptions = {
     'Handling of a new message when the queue of a client with a durable session is full. dropOldest: the oldest messages in the queue are dropped. refuse: the new message is delivered to no one, and its publisher gets a quota error (MQTT 5) or is disconnected (MQTT 3.1.1), so that it keeps the message. A will message has no publisher that could keep it, so it is delivered to every client whose queue has space.',
     { relation: 'same' },
   ),
+  whenDenied: choice(
+    'disconnect',
+    ['disconnect', 'drop'],
+    "Handling of a message with QoS 1 or 2 that the rules deny, if its client has MQTT 3.1 or 3.1.1, which can't report that. disconnect: the client is disconnected without an acknowledgement, so that it keeps the message. drop: the message is acknowledged and dropped, as in Mosquitto.",
+    { relation: 'same' },
+  ),
   inFlightMax: count(100, 'Maximum number of unacknowledged QoS 1 and 2 messages to one client.', {
     min: 1,
     max: 65_535,
@@ -141,10 +147,14 @@ export type MqttOptions = Options<typeof mqttOptions>;
 /** Returns the limits that no client is told, so that they can change during a connection. */
 export const unannouncedLimitsOf = (
   options: MqttOptions,
-): Pick<SessionLimits, 'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'retained'> => ({
+): Pick<
+  SessionLimits,
+  'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'whenDenied' | 'retained'
+> => ({
   messageExpirySecondsMax: options.messageExpiryMax,
   topic: { bytesMax: options.topicSizeMax, levelsMax: options.topicLevelsMax },
   subscriptionsMax: options.subscriptionsMax,
+  whenDenied: options.whenDenied,
   retained: {
     messages: options.retainedMessagesMax,
     bytes: options.retainedSizeMax,

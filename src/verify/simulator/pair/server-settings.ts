@@ -35,7 +35,6 @@ const hashed = (): Promise<never> => Promise.reject(new Error('no simulated clie
 const anonymousOnly = (broker: Broker): AccessController =>
   new AccessController({
     state: () => broker.access,
-    queueFilters: () => null,
     options: ACCESS_DEFAULTS,
     hashing: { scrypt: hashed, pbkdf2: hashed },
     key: new Uint8Array(16),

@@ -104,12 +104,18 @@ test('a repeat of a message that was refused meanwhile is refused as well', () =
   expect(explained(responseOf(session, repeat))).toBe('50000797');
 });
 
-test('a client that may not publish to a topic is told 0x87 in MQTT 5, and that all is well in MQTT 3.1.1 [MQTT-3.3.5-2]', () => {
+test('a client that may not publish to a topic is told 0x87 in MQTT 5, and disconnected in MQTT 3.1.1 [MQTT-3.3.5-2]', () => {
   const answers = (level: 4 | 5) => {
-    const session = connected({ level }, { permissions: { mayPublish: () => false } });
-    return ([0, 1, 2] as const).map((qos) => responseOf(session, session.step(publish({ qos }), NOW)));
+    return ([0, 1, 2] as const).map((qos) => {
+      const session = connected({ level }, { permissions: { mayPublish: () => false } });
+      return responseOf(session, session.step(publish({ qos }), NOW));
+    });
   };
-  expect(answers(4)).toEqual(['nothing', '40020007', '50020007']);
+  expect(answers(4)).toEqual([
+    'nothing',
+    expect.stringContaining('LS_MQTT_DENIED'),
+    expect.stringContaining('LS_MQTT_DENIED'),
+  ]);
   expect(answers(5).map((bytes) => (bytes === 'nothing' ? bytes : explained(bytes)))).toEqual([
     'nothing',
     '40000787',

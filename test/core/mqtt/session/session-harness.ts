@@ -29,6 +29,7 @@ export const limits: SessionLimits = {
   keepAliveSecondsMax: 0,
   topic: { bytesMax: 65_535, levelsMax: 65_536 },
   subscriptionsMax: 1_000,
+  whenDenied: 'disconnect',
   retained: { messages: 1_000, bytes: 1e9, perClient: 1_000 },
   capabilities: { qosMax: 2, isRetainAvailable: true, assignsClientIds: true },
 };

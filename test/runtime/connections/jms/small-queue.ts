@@ -15,6 +15,16 @@ export function addSmallQueue(pair: AmqpPair, messagesMax: number): Promise<void
   });
 }
 
+/** Returns the operation that gives a queue this `from`. */
+export const collecting = (name: string, from: string, deadLetterQueue?: string) =>
+  ({
+    type: 'defineQueue',
+    origin: 'operator',
+    name,
+    settings: { ...plainQueue(name).settings, filters: [from] },
+    ...(deadLetterQueue === undefined ? {} : { terms: { deadLetterQueue } }),
+  }) as const;
+
 export const stallOf = ({ server: { broker, connections } }: AmqpPair, name: string) =>
   flowOf(required(broker.groups.queue(name), name), [], connections, connections.now())?.stall;
 

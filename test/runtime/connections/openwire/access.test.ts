@@ -1,10 +1,13 @@
 /** Logins, rules, and the destinations that OpenWire clients create. Source: docs/clients/openwire.md. */
 import { expect, test } from 'vitest';
+import type { Rule } from '../../../../src/core/access/index.ts';
+import { ACCESS_DEFAULTS } from '../../../../src/runtime/access/index.ts';
+import { refusedConsumers } from '../../../../src/server/doctor/refused-consumers.ts';
 import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
 import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
 import { access, guarded } from '../amqp/guarded-pair.ts';
-import { addSmallQueue } from '../jms/small-queue.ts';
+import { addSmallQueue, collecting } from '../jms/small-queue.ts';
 
 const as = (name: string) => ({ userName: name, password: name });
 const rule = (filter: string, type: 'addRule' | 'removeRule' = 'addRule') =>
@@ -66,6 +69,56 @@ test("the queue of a virtual topic needs the topic's rule, and its consumer ends
     { kind: 'ConsumerControl', close: true },
     { kind: 'ConnectionError' },
   ]);
+});
+
+const DENY_SECRET = {
+  effect: 'deny',
+  who: '*',
+  action: 'subscribe',
+  filter: 'plant/secret/#',
+  clientId: null,
+} as const;
+
+test('a denied topic closes the queues that collect it, and those of their dead letters', async () => {
+  const pair = await guarded({}, { virtualTopicRights: 'queue' });
+  await pair.commit(rule('$queue/#'), access({ type: 'addRule', rule: DENY_SECRET }));
+  await pair.commit(collecting('alarms', 'plant/+/alarm'), collecting('values', 'plant/7/#', 'errors'));
+  const ann = await OpenWireClient.connect(pair, as('ann'));
+  for (const queue of ['alarms', 'DLQ.alarms'])
+    for (const browser of [false, true])
+      expect(await ann.consume(queue, { browser })).toMatch(/Security.*collects "plant\/\+\/alarm"/);
+  expect([await ann.request(ann.message('alarms', 'a')), await ann.consume('errors')]).toEqual(['ok', 'ok']);
+  await pair.commit(collecting('alarms', 'plant/+/alarm', 'errors'));
+  expect(ann.commands.slice(-2)).toMatchObject([
+    { kind: 'ConsumerControl', close: true },
+    { kind: 'ConnectionError' },
+  ]);
+  expect([await ann.consume('errors'), await ann.consume('values')]).toEqual([
+    expect.stringMatching(/Security/),
+    'ok',
+  ]);
+});
+
+test('the users whom a denied topic keeps from a queue are named', async () => {
+  const pair = await guarded();
+  const allow = { ...DENY_SECRET, effect: 'allow', who: 'ann', filter: '$queue/alarms' } as const;
+  await pair.commit(
+    collecting('alarms', 'plant/+/alarm'),
+    collecting('other', 'plant/#'),
+    access({ type: 'addRule', rule: allow }),
+  );
+  const named = (one: Rule) => {
+    const work = refusedConsumers(
+      { broker: pair.server.broker, access: pair.server.access, profile: { access: ACCESS_DEFAULTS } },
+      one,
+    );
+    for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
+  };
+  expect(named(allow)).toBeNull();
+  await pair.commit(access({ type: 'addRule', rule: DENY_SECRET }));
+  for (const one of [allow, DENY_SECRET])
+    expect(named(one)).toMatch(/to them: user ann at the queue alarms \(from '?plant\/\+\/alarm'?\)$/);
+  expect(named({ ...DENY_SECRET, filter: 'office/#' })).toBeNull();
 });
 
 test('a missing right makes no dead letter, although the client gives up', async () => {
