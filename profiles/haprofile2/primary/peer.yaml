@@ -57,8 +57,9 @@ listeners:
   stomps: { enabled: false, host: 127.0.0.1, port: 62612 }
   stompws: { enabled: false, host: 127.0.0.1, port: 62614 }
   stompwss: { enabled: false, host: 127.0.0.1, port: 62615 }
-access: # a listener on the network needs the next line; clients then log in (`lockstep user add`)
-  #anonymous: deny
+access:
+  #anonymous: deny # a listener on the network needs this line; see `lockstep user add`
+  passwordless: deny
 admin: # for commands, also those from the other machine
   host: 127.0.0.1
   # RMIServerPort
