@@ -46,7 +46,7 @@ export type ApiPortOptions = Readonly<{
    */
   authenticate: (request: IncomingMessage) => Principal | null | Promise<Principal | null>;
   /** Calls `end` if the operator loses access while a stream is open. */
-  whenRevoked?: (principal: Principal, end: () => void) => Cancel;
+  whenRevoked?: (principal: Principal, end: () => void, request: IncomingMessage) => Cancel;
   /** Handles a request that is not for an endpoint, and returns true. Returns false for all others. */
   intercept: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
   /** Returns the path of the endpoint or file that a request's path stands for. By default, they are the same. */
@@ -157,7 +157,7 @@ async function handleRequest(
 
 function endWhenRevoked({ whenRevoked }: PortContext, principal: Principal, response: ServerResponse): void {
   if (whenRevoked === undefined || response.destroyed) return;
-  const cancel = whenRevoked(principal, () => response.destroy());
+  const cancel = whenRevoked(principal, () => response.destroy(), response.req);
   response.once('close', cancel);
 }
 

@@ -5,7 +5,7 @@ export const adminErrors = {
   LS_ADMIN_PORT: (address: string, why: string) =>
     `can't open the admin port ${address} (${why}). ${/EADDRNOTAVAIL|EAFNOSUPPORT|ENOTFOUND|EAI_AGAIN/.test(why) ? "This machine does not have that address. Check that this is the right server's profile, or change admin.host" : 'If this server is already running, stop it first. Otherwise, change admin.port'}`,
   LS_ADMIN_TOKEN: () =>
-    'the token is missing or wrong. Use the profile of this pair, or a token from lockstep token. If its pair.secret has changed, run systemctl restart lockstep on the machine of the server',
+    'the token is missing or wrong. Use the profile of this pair, or a token from lockstep token. Both change with pair.secret. If a server has missed that change, write the new secret to its profile, and run systemctl restart lockstep on its machine',
   LS_ADMIN_CREDENTIALS: (address: string, why: string) =>
     `no request was sent to ${address}: ${why}. Check that you have permission to read the token and the CA certificate`,
   LS_ADMIN_UNTRUSTED: (address: string, why: string, isOperator = false) =>

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isLoopbackHost } from '../base/index.ts';
 import { DIRECTORY_PREFIX } from '../core/access/index.ts';
-import { isSecure } from '../io/tls-port/index.ts';
+import { isSecure, acceptedSecrets, type SecretSource } from '../io/tls-port/index.ts';
 import { AdminError, adminErrors } from './errors.ts';
 import { isToken, type OperatorAuthenticator } from './operators.ts';
 import type { Principal } from './roles.ts';
@@ -16,7 +16,7 @@ export const MONITOR_NAME = 'a monitor';
 
 export type AuthenticatorOptions = Readonly<{
   tls: 'loopback' | 'offered' | 'required';
-  secret: string;
+  secret: SecretSource;
   operatorAuthenticator: OperatorAuthenticator;
 }>;
 
@@ -29,7 +29,6 @@ export function createRequestAuthenticator({
   secret,
   operatorAuthenticator,
 }: AuthenticatorOptions): (request: IncomingMessage) => Principal | null | Promise<Principal | null> {
-  const tokens = { admin: adminToken(secret), readOnly: readOnlyToken(secret) };
   return (request) => {
     if (isCrossOrigin(request)) throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
     const { authorization } = request.headers;
@@ -39,12 +38,19 @@ export function createRequestAuthenticator({
       tls === 'offered' || (tls === 'loopback' && isLoopbackHost(request.socket.remoteAddress));
     if ((!allowsPlain || isOperatorLogin) && !isSecure(request.socket))
       throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS(!isOperatorLogin));
-    if (isAuthorized(authorization, tokens.admin))
-      return { name: operatorNameIn(request), role: 'decide', hasSecret: true };
-    if (isAuthorized(authorization, tokens.readOnly)) return { name: MONITOR_NAME, role: 'look' };
+    const principal = byPairToken(secret, request);
+    if (principal !== null) return principal;
     if (isToken(credential)) return requireLogin(operatorAuthenticator.byToken(credential));
     return isOperatorLogin ? byPassword(operatorAuthenticator, credential, request) : null;
   };
+}
+
+/** Null unless the request has a token that is derived from a secret which the server accepts now. */
+export function byPairToken(secret: SecretSource, request: IncomingMessage): Principal | null {
+  const has = (tokenOf: (secret: string) => string): boolean =>
+    acceptedSecrets(secret).some((one) => isAuthorized(request.headers.authorization, tokenOf(one)));
+  if (has(adminToken)) return { name: operatorNameIn(request), role: 'decide', hasSecret: true };
+  return has(readOnlyToken) ? { name: MONITOR_NAME, role: 'look' } : null;
 }
 
 function requireLogin(principal: Principal | null): Principal {

@@ -7,12 +7,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import { errorText, type Clock, type Log } from '../base/index.ts';
 import type { ReportedStatus } from '../core/verdict/index.ts';
-import { keyedServer } from '../io/tls-port/index.ts';
+import { keyedServer, secretsOf } from '../io/tls-port/index.ts';
 import { serveConfiguration, type ConfigurationSource } from './peer-configuration.ts';
 import {
   createRequestAuthenticator,
   MONITOR_NAME,
   type AuthenticatorOptions,
+  byPairToken,
 } from './request-authenticator.ts';
 import { AdminError, adminErrors } from './errors.ts';
 import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
@@ -20,6 +21,9 @@ import { openApi } from './openapi.ts';
 import type { ApiRoutes } from './endpoint-schema.ts';
 import { createAdminError, openApiPort, sendJson, type ApiPort, type ApiPortOptions } from './api-port.ts';
 import { ADMIN_KEY, ENTERPRISE_KEY } from './token.ts';
+
+/** A stream ends this soon after its secret was replaced. */
+const SECRET_CHECK_MS = 250;
 
 export type AdminOptions = AuthenticatorOptions &
   Pick<ApiPortOptions, 'whenRevoked'> &
@@ -53,10 +57,16 @@ export async function openAdmin(options: AdminOptions): Promise<ApiPort> {
   try {
     return await openApiPort({
       ...options,
-      tls: keyedServer([
-        { ...ADMIN_KEY, secret },
+      tls: keyedServer(() => [
+        { ...ADMIN_KEY, ...secretsOf(secret) },
         ...(configurations === null ? [] : [{ ...ENTERPRISE_KEY, secret: configurations.secret }]),
       ]),
+      whenRevoked: (principal, end, request) => {
+        if (principal.hasSecret !== true && principal.name !== MONITOR_NAME)
+          return options.whenRevoked?.(principal, end, request) ?? (() => undefined);
+        const timer = setInterval(() => byPairToken(secret, request) ?? end(), SECRET_CHECK_MS);
+        return () => clearInterval(timer);
+      },
       authenticate: (request) => {
         const principal = authenticate(request);
         // The read-only token is not valid for commands.

@@ -4,7 +4,7 @@ import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
 import { unresolvedName } from '../core/verdict/index.ts';
-import { keyedClient } from '../io/tls-port/index.ts';
+import { keyedClient, secretsOf, type SecretSource } from '../io/tls-port/index.ts';
 import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch-header.ts';
 import { AdminError, adminErrors, InterruptedRequestError } from './errors.ts';
 import { KeepAliveConnection } from './keep-alive-connection.ts';
@@ -26,7 +26,7 @@ type AdminCredentials = Readonly<{
 export type AdminAddress = Readonly<{
   host: string;
   port: number;
-  secret: string;
+  secret: SecretSource;
   /** Replaces the secret. Called before each request. Rejects with a sentence that names the file. */
   login?: () => Promise<AdminCredentials>;
   /** Added to each timeout, for a login that the server may have to wait for. */
@@ -95,7 +95,7 @@ export class AdminTransport {
   }
 
   /** Sends a request. Nothing leaves before the server has proved the secret, or shown a trusted certificate. */
-  async open(spec: AdminRequest, body: string): Promise<IncomingMessage> {
+  async open(spec: AdminRequest, body: string, isTagged = false): Promise<IncomingMessage> {
     const { login } = this.#target;
     if (login !== undefined) this.#login = await this.#readLogin(login);
     const { fingerprints = [] } = this.#login ?? {};
@@ -111,11 +111,13 @@ export class AdminTransport {
     try {
       // Opens a new connection for each command. If a reused one broke, it would be unknown whether the command had
       // arrived.
-      if (spec.method !== 'GET' && (spec.batch ?? null) === null)
-        return await this.#send(spec, body, { createConnection: () => this.#connect() });
+      if (isTagged || (spec.method !== 'GET' && (spec.batch ?? null) === null))
+        return await this.#send(spec, body, { createConnection: () => this.#connect(isTagged) });
       return await this.#send(spec, body, { agent: this.#agent });
     } catch (error) {
       if (login !== undefined) throw this.#untrustedError(error) ?? error;
+      // While the secret changes, this one may be the server's other one.
+      if (isWrongSecret(error) && !isTagged) return this.open(spec, body, true);
       if (isWrongSecret(error))
         throw new AdminError('LS_ADMIN_TOKEN', `${this.address}: ${adminErrors.LS_ADMIN_TOKEN()}`);
       if (isPlainHttp(error))
@@ -153,12 +155,14 @@ export class AdminTransport {
       socket.once('lookup', (error: Error | null) => (this.unresolvedHost = error ? host : null));
   }
 
-  #connect(): TLSSocket {
+  #connect(isTagged = false): TLSSocket {
     const { host, port, secret } = this.#target;
     return connect({
       host,
       port,
-      ...(this.#login === null ? keyedClient({ ...ADMIN_KEY, secret }) : { ca: [...this.#login.ca] }),
+      ...(this.#login === null
+        ? keyedClient({ ...ADMIN_KEY, ...secretsOf(secret) }, isTagged)
+        : { ca: [...this.#login.ca] }),
     });
   }
 
@@ -170,7 +174,7 @@ export class AdminTransport {
     const { method, path, isLong = false, batch = null } = spec;
     const { secret, by = '', loginMs = 0 } = this.#target;
     const timeoutMs = spec.timeoutMs + loginMs;
-    const { user, token = adminToken(secret) } = this.#login ?? {};
+    const { user, token = adminToken(secretsOf(secret).secret) } = this.#login ?? {};
     return new Promise((resolve, reject) => {
       const headers = {
         authorization:

@@ -134,6 +134,8 @@ export const PROBLEM_CAUSES = {
   certificateExpires: cause('certificate', 'warning', 'it expires within 30 days'),
   certificateChanged: cause('certificate', 'warning', 'its file has changed, and is not loaded'),
 
+  secretUnsafe: cause('profile', 'critical', 'a secret is weak, or every user can read it'),
+  twoSecrets: cause('profile', 'warning', 'a change of the secret is not finished'),
   profileError: cause('profile', 'minor', 'the server would not start with it'),
   profileEdited: cause('profile', 'minor', 'it was edited and not applied'),
   profilesDiffer: cause('profile', 'minor', 'the servers run with different settings'),

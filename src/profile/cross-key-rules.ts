@@ -55,7 +55,7 @@ function secretIssues(source: ProfileSource): ProfileIssue[] {
     typeof url === 'string' ? /^https?:\/\/([^/:]+)/.exec(url)?.[1] : undefined,
   ];
   if (hosts.every((host) => host === undefined || isLoopbackHost(host))) return [];
-  return ['pair.secret', 'enterprise.secret'].flatMap((key) => {
+  return ['pair.secret', 'pair.otherSecret', 'enterprise.secret'].flatMap((key) => {
     const path = key.split('.');
     const secret = valueAt(source.values, path);
     if (typeof secret !== 'string' || secret === '' || source.reportedKeys.has(key)) return [];

@@ -40,7 +40,7 @@ export const profileErrors = {
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
     `${key}: found ${found}, expected ${wanted}, as ${other}`,
   LS_PROFILE_WEAK_SECRET: (key: string) =>
-    `${key} is easy to guess: it has fewer than 20 characters or few different ones, and other machines can reach this pair. Anyone with a monitor's token can try hundreds of thousands of secrets per second. Stop both servers, then set a new secret in both profiles. To generate one: head -c 18 /dev/urandom | base64`,
+    `${key} is easy to guess: it has fewer than 20 characters or few different ones, and other machines can reach this pair. Anyone with a monitor's token can try hundreds of thousands of secrets per second. ${key.startsWith('pair.') ? 'For a running pair, use lockstep apply --new-secret. Otherwise set a new one in both profiles' : 'Set a new one on all servers that share it'}. To generate one: head -c 18 /dev/urandom | base64`,
   LS_PROFILE_READABLE: (file: string) =>
     `every user of this machine can read ${file} and the secrets in it. To prevent this: chmod o= ${file}`,
   LS_PROFILE_SECRET: (key: string, length: number | null) =>

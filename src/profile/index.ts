@@ -45,7 +45,13 @@ export {
   shortProfileText,
   withoutSecrets,
 } from './print-options.ts';
-export { storePermissionWarnings, securityWarnings } from './security-warnings.ts';
+export {
+  networkSecrets,
+  secretFaults,
+  storePermissionWarnings,
+  securityWarnings,
+  type SecretFault,
+} from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
 export {
@@ -72,7 +78,7 @@ export { digestOf, isShared, leafChanges, leavesOf, type Leaf } from './leaves.t
 export { allChanges, settingChanges, type SettingChange } from './setting-changes.ts';
 export { nextRunning, profileOfSnapshot, snapshotOf, withKeys, type ProfileSnapshot } from './snapshot.ts';
 export { writeLeaves, type LeavesByKey } from './write-leaves.ts';
-export { RunningProfile } from './running-profile.ts';
+export { RunningProfile, type ProfileListener } from './running-profile.ts';
 export { generationFileOf } from './generation.ts';
 export type { RetiredUse } from './retired.ts';
 export { isTriggerKey } from './queue-alert.ts';

@@ -49,7 +49,7 @@ import {
 export const profileOptions = {
   server: serverOption,
   kind: kindOption,
-  pair: pairIdentityOptions,
+  pair: { ...live(pairIdentityOptions), name: pairIdentityOptions.name },
   enterprise: enterpriseOptions,
   peer: peerOptions,
   backchannel: backchannelOptions,

@@ -27,7 +27,9 @@ export function writeLeaves(text: string, before: ProfileSnapshot, given: Leaves
     // The other server may have patterns, beside which a default is a leaf.
     wanted[key.key] = leaves.filter((leaf) => hasPatterns || !isInheritedDefault(leaf));
     for (const { path, after } of leafChanges(own, leaves)) {
-      const value = after === undefined ? null : after.value === null ? { keys: new Map() } : yamlOf(after);
+      // The last release refuses this key, even if it is empty.
+      const isGone = after === undefined || (key.key === 'pair.otherSecret' && after.value === '');
+      const value = isGone ? null : after.value === null ? { keys: new Map() } : yamlOf(after);
       patchAt(patch, path.slice(0, -1))?.keys.set(path.at(-1) ?? '', value);
     }
     const ordered =

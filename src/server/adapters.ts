@@ -11,8 +11,14 @@ import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
 import { hasJmsListener } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { stackOf } from '../io/system/index.ts';
-import { witnessKey } from '../io/witness-client/index.ts';
-import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { witnessKeys } from '../io/witness-client/index.ts';
+import {
+  lockLocation,
+  version,
+  witnessAddress,
+  type Profile,
+  type RunningProfile,
+} from '../profile/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { DISK_RESERVE } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
@@ -25,17 +31,18 @@ type AdapterContext = Readonly<{ profile: Profile; clock: Clock; random: Random;
 
 export function channelOf({
   profile,
+  running,
   machines,
   ...deps
 }: AdapterContext &
-  Readonly<{ rpc: HttpPeerRpc; machines: Machines }> &
+  Readonly<{ running: RunningProfile; rpc: HttpPeerRpc; machines: Machines }> &
   Pick<ServerSettings, 'incarnation'>): WsChannel {
   const { server, pair, backchannel } = profile;
   return new WsChannel({
     ...deps,
     server,
     pairName: pair.name,
-    secret: pair.secret,
+    secret: () => running.current.pair,
     listen: { host: backchannel.host, port: backchannel.port },
     peer: machines.peerAddress,
     generations: machines,
@@ -48,10 +55,11 @@ export function portsOf({
   profile,
   pauses,
   generation = 0,
+  running,
   ...deps
 }: AdapterContext &
   Pick<ServerPorts, 'channel' | 'listeners' | 'rpc'> &
-  Readonly<{ pauses?: PauseMonitor; generation?: number }>): ServerPorts {
+  Readonly<{ pauses?: PauseMonitor; generation?: number; running?: RunningProfile }>): ServerPorts {
   const { store, timing, gateway } = profile;
   return {
     ...deps,
@@ -60,12 +68,15 @@ export function portsOf({
     appended: (ms) => pauses?.record('disk', ms),
     stackOf,
     root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps })),
-    arbiter: (events) =>
-      arbiterOf(profile, generation, {
+    arbiter: (events) => {
+      const arbiter = arbiterOf(profile, generation, {
         events,
         log: deps.log,
         paused: (kind, ms) => pauses?.record(kind, ms),
-      }),
+      });
+      running?.onChange(({ pair }) => arbiter.setWitnessKeys(witnessKeys(pair)));
+      return arbiter;
+    },
     gateway: gatewayAt(gateway, timing),
     clientNetwork: clientNetworkOf(profile),
   };
@@ -102,7 +113,7 @@ function lockOf({ lock, pair, timing }: Profile, generation: number): LockSettin
         kind,
         ...witnessAddress(lock),
         pair: pair.name,
-        key: witnessKey(pair.secret),
+        ...witnessKeys(pair),
         ...holdTimes(timing),
       };
     default:

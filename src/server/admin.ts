@@ -16,7 +16,7 @@ export async function openAdminPorts(server: ServerContext): Promise<readonly Ap
   const routes = routesOf(server);
   const admin = await openAdmin({
     ...profile.admin,
-    secret: profile.pair.secret,
+    secret: () => server.running.current.pair,
     operatorAuthenticator: operators,
     whenRevoked: (principal, end) => server.directoryOperators.whenRevoked(principal, end),
     certificate,

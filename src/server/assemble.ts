@@ -22,6 +22,7 @@ import {
   type Profile,
   type ProfileRequest,
   type RunningProfile,
+  secretFaults,
 } from '../profile/index.ts';
 import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
 import { CheckGuard } from '../runtime/monitor/index.ts';
@@ -83,6 +84,8 @@ import { openRepositories, updateRepositoryRole } from '../features/repositories
 import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
 import { withTimeout, type LineProbe, type PeerRpc } from '../ports/index.ts';
 import { ForwardMonitor, pollStandbyForwards } from '../features/forwards/server/index.ts';
+import { readFile, stat } from '../io/side-process/index.ts';
+import { giveWitnessKeys } from './settings/witness-keys.ts';
 
 /** A stop waits this long for a disk that does not take the last events. */
 const CLOSE_MS_MAX = 1_000;
@@ -298,13 +301,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     log,
   });
   const webSessions = new WebSessions({
-    secret: profile.pair.secret,
+    secret: () => running.current.pair,
     metadata,
     operators,
     directoryOperators,
     time,
   });
-  const other = peerAdminClient(profile);
+  const other = peerAdminClient(running);
   const started = (): ServerContext => required(late.server, 'the parts of a server that has started');
   const worstQueues = new WorstQueues({
     names: () => sharedQueueNames(started()),
@@ -327,7 +330,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const whileActive = [queueMonitor, queueMeter, declaredQueueMonitor, dropMonitor, forwardMonitor, limits];
   for (const one of whileActive) closeLater(() => one.update(false));
   // A long answer must not hold up the short ones, so it has its own connection.
-  const lister = peerAdminClient(profile);
+  const lister = peerAdminClient(running);
   const statusFeed = new PairStatusFeed({
     server: profile.server,
     name: profile.pair.name,
@@ -361,6 +364,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     // A tunnel to another machine starts at a loopback address too.
     machine: isLoopbackHost(profile.peer.host) ? hostname() : undefined,
     hasFileChanged: fileWatcher(deps.source.file),
+    secretFaults: (of) => secretFaults(of, { file: deps.source.file }, { readFile, stat }),
+    setWitnessKeys: (next) => giveWitnessKeys(running.current, next),
     tryForward: (next, name) => forwards.testConnection(name, next.forwards),
     record: (why, by) =>
       emit({

@@ -8,3 +8,5 @@ export type { InitialPageRenderer } from './web/static-files.ts';
 export { runServer, type RunningServer } from './server.ts';
 export { upgradeStageOf } from '../io/store/index.ts';
 export { clearServer } from './clear-server.ts';
+export { newSecretIssues } from './settings/new-secrets.ts';
+export { secretLeaves } from './settings/secret-steps.ts';

@@ -1,16 +1,16 @@
 /** Creates a client for the other server's admin API, which uses the pair's secret. */
 import { AdminClient, type EndpointSchemas } from '../admin/index.ts';
-import { serviceStopMsMax, type Profile } from '../profile/index.ts';
+import { serviceStopMsMax, type RunningProfile } from '../profile/index.ts';
 
 /** `by`: the operator, for the log and the event log of that server. */
 export const peerAdminClient = <O extends EndpointSchemas = EndpointSchemas>(
-  { pair, peer, services }: Profile,
+  running: Pick<RunningProfile, 'current'>,
   by = '',
 ): AdminClient<O> =>
   new AdminClient({
-    host: peer.host,
-    port: peer.adminPort,
-    secret: pair.secret,
-    endMs: serviceStopMsMax(services),
+    host: running.current.peer.host,
+    port: running.current.peer.adminPort,
+    secret: () => running.current.pair,
+    endMs: serviceStopMsMax(running.current.services),
     by,
   });

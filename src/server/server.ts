@@ -21,7 +21,13 @@ import {
   memoryLimit,
 } from '../io/system/index.ts';
 import { withTimeout } from '../ports/index.ts';
-import { RunningProfile, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import {
+  RunningProfile,
+  version,
+  type Profile,
+  type ProfileRequest,
+  type ProfileListener,
+} from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
@@ -63,7 +69,7 @@ export type ServerRequest = Readonly<{
    */
   newPair: boolean;
   /** Gets each changed profile, before any part of the server does. */
-  onChange?: (next: Profile) => void;
+  onChange?: ProfileListener;
   /** Called when settings were applied that wait for the next start. */
   onPending?: () => void;
   /** Called once, when the pair has the current format. */
@@ -126,7 +132,7 @@ class ServerProcess {
     this.#rpc = new HttpPeerRpc({
       incarnation: this.#incarnation,
       pairName: pair.name,
-      secret: pair.secret,
+      secret: () => this.#running.current.pair,
       peer: this.#machines.peerAddress,
       peerInfo: () => {
         const hello = this.#context?.pair.peerHello ?? null;
@@ -135,6 +141,7 @@ class ServerProcess {
     });
     this.#channel = channelOf({
       profile: request.profile,
+      running: this.#running,
       rpc: this.#rpc,
       machines: this.#machines,
       incarnation: this.#incarnation,
@@ -187,6 +194,7 @@ class ServerProcess {
         listeners,
         pauses,
         generation: this.#machines.own,
+        running: this.#running,
       }),
       {
         onTransition: () => {
@@ -322,7 +330,8 @@ class ServerProcess {
       hashing: new NodeScrypt(),
       semaphore: this.#semaphore,
       key: Buffer.from(this.#random.id() + this.#random.id(), 'hex'),
-      decoyKey: createHmac('sha256', profile.pair.secret).update('lockstep scram 1').digest(),
+      decoyKey: () =>
+        createHmac('sha256', this.#running.current.pair.secret).update('lockstep scram 1').digest(),
       nonce: () => this.#random.id(),
     });
   }

@@ -17,7 +17,7 @@ import {
   protocolOfKind,
   type ServerName,
 } from '../base/index.ts';
-import { witnessKey } from '../io/witness-client/index.ts';
+import { witnessKey, isWitnessKey, type WitnessKeys } from '../io/witness-client/index.ts';
 import {
   EDIT_LOCK_STALE_MS,
   environmentHeader,
@@ -55,16 +55,19 @@ export function newSecrets(): string[] {
 /** Returns null if the environment has no pair for the witness. Rejects with `SetupError`. */
 export async function witnessPairFrom(
   environment: Environment,
-): Promise<Readonly<{ name: string; key: string }> | null> {
+): Promise<(Readonly<{ name: string }> & WitnessKeys) | null> {
   const variables = new Variables(environment);
   if (!variables.has('LOCKSTEP_WITNESS_KEY')) return null;
   const name = await variables.pairName();
-  const key = await variables.required('LOCKSTEP_WITNESS_KEY', "the pair's key", (text) => {
-    if (/^[0-9a-f]{64}$/.test(text)) return text;
-    throw new Error("expected the 64 characters that the image's command `secrets` printed for it");
-  });
+  const key = await variables.required('LOCKSTEP_WITNESS_KEY', "the pair's key", parseWitnessKey);
+  const otherKey = await variables.optional('LOCKSTEP_OTHER_WITNESS_KEY', parseWitnessKey);
   variables.check();
-  return { name, key };
+  return { name, key, ...(otherKey ? { otherKey } : {}) };
+}
+
+function parseWitnessKey(text: string): string {
+  if (isWitnessKey(text)) return text;
+  throw new Error("expected the 64 characters that the image's command `secrets` printed for it");
 }
 
 export const hasProfileVariables = (environment: Environment): boolean =>
@@ -99,9 +102,11 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     primary: await variables.required('LOCKSTEP_PRIMARY', "the primary's name or address", parseHost),
     secondary: await variables.required('LOCKSTEP_SECONDARY', "the secondary's name or address", parseHost),
   };
+  const otherSecret = await variables.optional('LOCKSTEP_OTHER_SECRET', (text) => text);
   const pair = {
     name: await variables.pairName(),
     secret: await variables.required('LOCKSTEP_SECRET', "a secret from the image's command `secrets`"),
+    ...(otherSecret ? { otherSecret } : {}),
   };
   const shared = (await variables.optional('LOCKSTEP_SETTINGS', settingsIn)) ?? {};
   const own = {

@@ -8,7 +8,10 @@ import type { PlannedFile } from './plan.ts';
 
 export const WITNESS_FILE = 'for-witness.yaml';
 
-export function witnessFile(path: string, { name, secret }: Profile['pair']): PlannedFile {
+export function witnessFile(
+  path: string,
+  { name, secret }: Pick<Profile['pair'], 'name' | 'secret'>,
+): PlannedFile {
   const head = [
     '# For the witness. On its machine, run: lockstep witness add <this file>',
     "# Then delete the file. Its key can take the pair's lock, but gives no access to either server.",

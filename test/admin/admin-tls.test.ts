@@ -148,7 +148,7 @@ test('a browser that only names the origin of a page is refused for every page b
 test('a handshake that is never finished is cut off', async () => {
   const server = createServer();
   const port = new TlsPort(server, {
-    options: { ...keyedServer({ use: 'admin', name: '', secret: SECRET }), handshakeTimeout: 50 },
+    options: { ...keyedServer(() => [{ use: 'admin', name: '', secret: SECRET }]), handshakeTimeout: 50 },
     certificate: () => null,
     failed: () => undefined,
   });

@@ -98,7 +98,7 @@ test('two machines that have mounted different directories are told so', async (
 });
 
 test(
-  'a secret that can be guessed and a profile that everybody can read are warnings of doctor, profiles check and the start, and change no exit code',
+  'a secret that can be guessed and a profile that everybody can read are named by doctor, and refused by profiles check',
   { tags: ['long'] },
   async () => {
     const pair = await freshPair();
@@ -119,8 +119,8 @@ test(
           file,
           `server: ${name}
 pair: { name: site, secret: ${secret} }
-peer: { host: "::ffff:127.0.0.1", port: ${peer.backchannel}, adminPort: ${peer.admin}, clientPort: ${peer.mqtt} }
-backchannel: { host: "::ffff:127.0.0.1", port: ${own.backchannel} }
+peer: { host: "::ffff:7f00:1", port: ${peer.backchannel}, adminPort: ${peer.admin}, clientPort: ${peer.mqtt} }
+backchannel: { host: "::ffff:7f00:1", port: ${own.backchannel} }
 admin: { port: ${own.admin} }
 listeners: { mqtt: { port: ${own.mqtt} } }
 lock: { file: share/lock.lck }
@@ -147,16 +147,9 @@ store: { path: ${name}/store }
     expect(good.map(([, text]) => text).join()).not.toMatch(/easy to guess|every user/i);
     const weak = await said('short-one', 0o644);
     for (const [, text] of weak) {
-      expect(text).toMatch(/(THINK +On the primary|Worth checking): pair\.secret is easy to guess/);
+      expect(text).toMatch(/pair\.secret is easy to guess/);
       expect(text).toMatch(/every user of this machine can read \S+\/primary\/peer\.yaml/i);
     }
-    expect(weak.map(([code]) => code)).toEqual(good.map(([code]) => code));
-    expect(good[1]?.[0]).toBe(0);
-
-    pair.serverSettings.primary.push('pair.secret=short-one', 'backchannel.host=::ffff:127.0.0.1');
-    const server = pair.start('primary', ['--profile', profiles]);
-    await server.line(/pair\.secret is easy to guess/);
-    await server.line(/every user of this machine can read \S+\/primary\/peer\.yaml/);
-    await server.line(/Server switched to WAITING/);
+    expect([good[1]?.[0], weak[1]?.[0]]).toEqual([0, 3]);
   },
 );

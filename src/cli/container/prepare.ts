@@ -28,7 +28,10 @@ export async function prepareWitness(): Promise<void> {
   await checkVolume(homeDirectory(env), constants.W_OK);
   const pair = await witnessPairFrom(env);
   if (pair !== null)
-    await addHostedPair(witnessDirectory(env['LOCKSTEP_WITNESS_DIRECTORY']), pair, { replacesKey: true });
+    await addHostedPair(witnessDirectory(env['LOCKSTEP_WITNESS_DIRECTORY']), pair, {
+      replacesKey: true,
+      isRepeated: true,
+    });
 }
 
 /** An engine creates a missing directory of the host for root, and the container does not run as root. */

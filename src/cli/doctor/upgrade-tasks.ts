@@ -151,6 +151,13 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'after',
+    condition: '`pair.secret` is weak, or every user can read the profile',
+    todo: 'Run `chmod o=` on both profiles, then `lockstep apply --new-secret`. Until then, it is a critical problem.',
+    // `doctor` reports both among its other findings.
+    concerns: null,
+  },
+  {
+    when: 'after',
     condition: 'a script runs `drill`, `backup`, `forward try` or `service`',
     todo: 'Run it once. These now [fail](../../CHANGELOG.md#commands-fail-unless-they-have-done-their-job) where they only printed a note.',
     concerns: null,

@@ -11,7 +11,7 @@ import { isCopy } from '../copied-profile.ts';
 import { RESTART_MS_MAX, restartServer } from './restart.ts';
 
 type ApplyOptions = TargetOptions &
-  Readonly<Record<'yes' | 'dryRun' | 'restart' | 'alone' | 'overwrite' | 'json', boolean>>;
+  Readonly<Record<'yes' | 'dryRun' | 'restart' | 'alone' | 'overwrite' | 'newSecret' | 'json', boolean>>;
 type Report = Extract<ResponseOf<'POST /apply'>, { kind: 'done' }>;
 
 export function addApplyCommand(program: Command): void {
@@ -19,6 +19,11 @@ export function addApplyCommand(program: Command): void {
     .option('--yes', 'do not ask before applying; this restarts no server', false)
     .option('--dry-run', 'only check and show the changes', false)
     .option('--restart', 'restart the servers if a setting needs it, the standby first', false)
+    .option(
+      '--new-secret',
+      'also change pair.secret to a random one, with all keys and tokens derived from it',
+      false,
+    )
     .option('--alone', 'change only this server if the other one is away', false)
     .option(
       '--overwrite',
@@ -31,7 +36,12 @@ export function addApplyCommand(program: Command): void {
     .action(async (server: ServerName, options: ApplyOptions) => {
       const { own, profile } = await serversOf(server, options);
       const request = async (shown?: Pick<Report, 'hash' | 'servers'>): Promise<Report | null> => {
-        const body = { shown, isAlone: options.alone, overwrites: options.overwrite };
+        const body = {
+          shown,
+          isAlone: options.alone,
+          overwrites: options.overwrite,
+          ...(options.newSecret ? { hasNewSecret: true } : {}),
+        };
         const found = await own.post('/apply', body);
         if (found.kind === 'done') return found;
         const isInvalid = found.code === 'LS_PROFILE_REFUSED';
@@ -56,6 +66,11 @@ export function addApplyCommand(program: Command): void {
         printLines([
           ...warningLines(result.warnings.filter((text) => !plan.warnings.includes(text))),
           later ? 'Applied, except for the settings that need a restart.' : 'Applied.',
+          ...(plan.changes.some(({ key }) => key === 'pair.secret')
+            ? [
+                'Give monitors the new lockstep token, update copies of the profile, and sign in to the web console again.',
+              ]
+            : []),
         ]);
       }
       if (plan.restart.length > 0) await restartAll(server, plan.restart, { ...options, restart: restarts });

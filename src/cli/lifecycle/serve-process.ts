@@ -2,6 +2,7 @@
  * Runs the process of `lockstep serve`. The first signal stops it cleanly, and a later one immediately. A server that
  * `lockstep pair` has started also stops when that process ends.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { errorText, DamageError, type LogLine } from '../../base/index.ts';
 import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/index.ts';
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
@@ -26,6 +27,8 @@ type ServeRequest = Readonly<{
   onStarted?: () => void;
   /** Called when settings were applied that wait for the next start. */
   onPending?: () => void;
+  /** Called when the pair's secrets have changed. */
+  onSecrets?: (next: Profile) => Promise<void>;
 }>;
 
 /**
@@ -94,6 +97,7 @@ function fixExitCode(): void {
 
 const secretsOf = (profile: Profile): string[] => [
   profile.pair.secret,
+  profile.pair.otherSecret,
   profile.tls.keyPassphrase,
   profile.enterprise.secret,
   // Anyone who knows a webhook's address can send messages to it.
@@ -126,7 +130,10 @@ async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<n
   process.stdout.on('error', () => undefined);
   process.stderr.on('error', () => undefined);
   const { profile } = request;
-  const onChange = (next: Profile): void => log.change({ level: next.log.level, secrets: secretsOf(next) });
+  const onChange = async (next: Profile, previous: Profile): Promise<void> => {
+    log.change({ level: next.log.level, secrets: secretsOf(next) });
+    if (!isDeepStrictEqual(next.pair, previous.pair)) await request.onSecrets?.(next);
+  };
   const onCurrent = (): void => {
     for (const { text } of request.retired ?? [])
       log.write({ level: 'warn', code: 'LS_PROFILE_RETIRED', text });

@@ -11,6 +11,9 @@ import {
   version,
   type Profile,
   type ProfileIssue,
+  InvalidProfileError,
+  snapshotOf,
+  writeLeaves,
 } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -51,6 +54,9 @@ export function addServeCommand(program: Command): void {
       const text = await readTextFile(request.file).catch(() => null);
       const checked = await validateProfile(text === null ? request : { ...request, text });
       const profile = profileIn(checked, request.home);
+      const { newSecretIssues, secretLeaves } = await import('../../server/index.ts');
+      const unsafe = await newSecretIssues(profile, request, checked.source);
+      if (unsafe.length > 0) throw new InvalidProfileError(unsafe);
       const startupLines = [
         ...openingLines(profile, request.file),
         ...caveatLines(),
@@ -65,6 +71,8 @@ export function addServeCommand(program: Command): void {
         );
       // The next start may be that of the machine, and a new address or mount may be late then.
       const onPending = (): void => void rememberResources(start);
+      const onSecrets = ({ pair }: Profile): Promise<void> =>
+        keepStartedProfile(request, writeLeaves(text ?? '', snapshotOf(profile), secretLeaves(pair)).text);
       const otherProfile = otherShippedProfile(options.profile);
       const code = await serve(
         {
@@ -75,6 +83,7 @@ export function addServeCommand(program: Command): void {
           retired: checked.source.retired,
           onStarted,
           onPending,
+          onSecrets,
         },
         [...startupLines, ...securityLines],
       );

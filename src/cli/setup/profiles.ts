@@ -120,10 +120,9 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   if (user !== null) console.log(`Checked with the permissions of ${user}, the user that runs the server:`);
 
   // scripts/server.sh and `lockstep pair` create the directory of such a lock file.
-  const hasTrialLock = await Promise.all(SERVERS.map(profileOf)).then(
-    (both) => both.every(isTrial),
-    () => false,
-  );
+  const both = await Promise.all(SERVERS.map(profileOf)).catch(() => []);
+  const hasTrialLock = both.length > 0 && both.every(isTrial);
+  const stores = both.map(({ store }) => store.path);
   const { validateStart } = await import('../../server/index.ts');
   const certificateLines: string[] = [];
   const validate: Validator = async (request) => {
@@ -133,7 +132,7 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
       ? ((await startedProfile(request)) ?? (await profileOf(server).catch(() => undefined)))
       : undefined;
     const log: Log = { write: ({ text }) => void certificateLines.push(`${server}: ${text}`) };
-    return validateStart(request, { checker: { kind: 'command', running }, log, hasTrialLock });
+    return validateStart(request, { checker: { kind: 'command', running }, log, hasTrialLock, stores });
   };
   const found = await pairIssues(fileOf, { home, purpose: 'run' }, validate);
   // These depend on the moment or on the machine, and say nothing about the profiles.

@@ -47,6 +47,8 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'missingMessages':
     case 'lostMessages':
       return lossWording(fact);
+    case 'secretUnsafe':
+    case 'twoSecrets':
     case 'profileError':
     case 'profileEdited':
     case 'profilesDiffer':

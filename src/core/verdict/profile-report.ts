@@ -1,6 +1,9 @@
 /** Defines what a server reports about its profile, and the words for it. */
 import type { ServerName } from '../../base/index.ts';
 
+/** `readable`: by every user of the server's machine. */
+type UnsafeSecret = Readonly<{ key: string; kind: 'weak' | 'readable' }>;
+
 export type ProfileReport = Readonly<{
   /** Settings that were edited in the file and not applied. */
   edited: readonly string[];
@@ -10,9 +13,14 @@ export type ProfileReport = Readonly<{
   different: readonly string[];
   /** Why the server would not start with the file as it is now. */
   error?: string | undefined;
+  unsafeSecrets?: readonly UnsafeSecret[] | undefined;
+  /** A change of the secret is not finished. */
+  hasOtherSecret?: boolean | undefined;
 }>;
 
 export type ProfileFact = Readonly<
+  | { cause: 'secretUnsafe'; of: ServerName; secrets: readonly UnsafeSecret[] }
+  | { cause: 'twoSecrets'; of: ServerName }
   | { cause: 'profileError'; of: ServerName; error: string }
   | { cause: 'profileEdited'; of: ServerName; keys: readonly string[] }
   | { cause: 'profilesDiffer'; keys: readonly string[] }
@@ -32,7 +40,9 @@ export function profileFacts(
     one?.profile === undefined ? [] : [{ server: one.server, ...one.profile }],
   );
   const facts: ProfileFact[] = [];
-  for (const { server: of, edited, error } of reports) {
+  for (const { server: of, edited, error, unsafeSecrets: secrets = [], hasOtherSecret } of reports) {
+    if (secrets.length > 0) facts.push({ cause: 'secretUnsafe', of, secrets });
+    if (hasOtherSecret === true) facts.push({ cause: 'twoSecrets', of });
     if (error !== undefined) facts.push({ cause: 'profileError', of, error });
     else if (edited.length > 0) facts.push({ cause: 'profileEdited', of, keys: edited });
   }
@@ -51,6 +61,24 @@ export function profileFacts(
 /** `todo`: follows "Do now". */
 export function profileWording(fact: ProfileFact): Readonly<{ subject: string; text: string; todo: string }> {
   switch (fact.cause) {
+    case 'secretUnsafe': {
+      const faults = fact.secrets.map(
+        ({ key, kind }) =>
+          `${key} is ${kind === 'weak' ? 'easy to guess' : 'readable by every user of its machine'}`,
+      );
+      const isReadable = fact.secrets.some(({ kind }) => kind === 'readable');
+      return {
+        subject: `Secret of the ${fact.of}`,
+        text: `Other machines can reach the ${fact.of}, and ${[...new Set(faults)].join(', and ')}.`,
+        todo: `${isReadable ? 'run chmod o= on both profiles there, then ' : ''}${fact.secrets.some(({ key }) => key.startsWith('pair.')) ? 'run lockstep apply --new-secret' : 'set a new enterprise.secret on all servers that share it'}`,
+      };
+    }
+    case 'twoSecrets':
+      return {
+        subject: `Secret of the ${fact.of}`,
+        text: `The ${fact.of} accepts two secrets, because a change of pair.secret is not finished.`,
+        todo: 'run lockstep apply --new-secret. Or, if pair.secret is the new one, remove pair.otherSecret and run lockstep apply',
+      };
     case 'profileError':
       return {
         subject: `Profile of the ${fact.of}`,

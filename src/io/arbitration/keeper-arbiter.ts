@@ -26,6 +26,7 @@ import type {
   WriteRequest,
 } from '../../ports/index.ts';
 import { isWarmUpEnabled } from '../system/index.ts';
+import type { WitnessKeys } from '../witness-client/index.ts';
 import { arbitrationErrors } from './errors.ts';
 import {
   lockText,
@@ -86,7 +87,7 @@ const HOLDS_PER_KEEPER = 1_000_000_000;
 const MARK_INTERVAL_MS = 100;
 
 export class KeeperArbiter implements Arbiter {
-  readonly #settings: KeeperArbiterSettings;
+  #settings: KeeperArbiterSettings;
   readonly #timeoutMs: number;
   readonly #pending = new Map<number, PendingRequest>();
   /** Every keeper that was started and isn't known to be gone yet, including the current one. */
@@ -103,6 +104,14 @@ export class KeeperArbiter implements Arbiter {
   constructor(settings: KeeperArbiterSettings) {
     this.#settings = settings;
     this.#timeoutMs = settings.timing.keeperTimeout;
+  }
+
+  /** Has no effect with a share. */
+  setWitnessKeys(keys: WitnessKeys): void {
+    const { lock } = this.#settings;
+    if (lock.kind !== 'witness') return;
+    this.#settings = { ...this.#settings, lock: { ...lock, ...keys } };
+    if (this.#keeper !== null) send(this.#keeper, { type: 'keys', keys });
   }
 
   async read(follows?: Epoch, known?: KnownBlock): Promise<ReadOutcome> {

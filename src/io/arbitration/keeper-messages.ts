@@ -7,7 +7,7 @@ import type { ServerName } from '../../base/index.ts';
 import type { Epoch, Hold, JournalEnd, KnownBlock, Stamp } from '../../core/pair/index.ts';
 import type { HoldTimes } from '../../core/witness/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { witnessText, type WitnessAccess } from '../witness-client/index.ts';
+import { witnessText, type WitnessAccess, type WitnessKeys } from '../witness-client/index.ts';
 import type { ArbitrationErrorCode } from './errors.ts';
 
 export type WitnessLock = Readonly<{ kind: 'witness' }> & WitnessAccess & HoldTimes;
@@ -48,6 +48,8 @@ export type ToKeeper = Readonly<
   | { type: 'beat'; committed: Stamp | null }
   /** The mark should follow this commit now. */
   | { type: 'committed'; stamp: Stamp }
+  /** The keys for later connections to the witness. */
+  | { type: 'keys'; keys: WitnessKeys }
   | { type: 'call'; id: number; call: KeeperCall }
 >;
 

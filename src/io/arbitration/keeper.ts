@@ -115,6 +115,9 @@ export class LockKeeper {
         if (isNewer(message.stamp, this.#committed)) this.#committed = message.stamp;
         void this.#advanceMark();
         return;
+      case 'keys':
+        this.#backend.setKeys?.(message.keys);
+        return;
       case 'call':
         this.#enqueue(async () => {
           this.#respond(message.id, await this.#perform(message.call));

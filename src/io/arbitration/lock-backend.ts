@@ -6,6 +6,7 @@
 import type { ServerName } from '../../base/index.ts';
 import type { Epoch, Hold, JournalEnd, KnownBlock, ShareReading, Stamp } from '../../core/pair/index.ts';
 import type { LockOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
+import type { WitnessKeys } from '../witness-client/index.ts';
 import type { ArbitrationErrorCode } from './errors.ts';
 
 /** The keeper's functions that a backend may call. */
@@ -48,6 +49,8 @@ export interface LockBackend {
   checkHealth(follows?: Epoch, known?: KnownBlock): Promise<BackendCheck>;
   /** Rule Renew, which a witness does not need. Returns true if it has written the block. */
   renew?(known: KnownBlock): Promise<boolean>;
+  /** Rule Secret, which a share does not need. */
+  setKeys?(keys: WitnessKeys): void;
   reading(): Promise<ShareReading>;
   /** Tries once. On success, the returned reading was taken under the lock. */
   tryLock(relief?: Epoch): Promise<LockAttempt>;

@@ -21,7 +21,7 @@ import {
   type WitnessRequest,
 } from '../../core/witness/index.ts';
 import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { WitnessConnection, witnessErrors, witnessText } from '../witness-client/index.ts';
+import { WitnessConnection, witnessErrors, witnessText, type WitnessKeys } from '../witness-client/index.ts';
 import type { WitnessLock } from './keeper-messages.ts';
 import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-backend.ts';
 
@@ -32,7 +32,7 @@ type WitnessLink = Readonly<{ connection: WitnessConnection; welcomed: Promise<v
 
 export class WitnessBackend implements LockBackend {
   readonly #settings: Settings;
-  readonly #witness: WitnessLock;
+  #witness: WitnessLock;
   readonly #keeper: BackendCallbacks;
   readonly #run = randomUUID();
   /**
@@ -57,6 +57,10 @@ export class WitnessBackend implements LockBackend {
 
   async prepare(): Promise<void> {
     this.#link ??= this.#dial();
+  }
+
+  setKeys(keys: WitnessKeys): void {
+    this.#witness = { ...this.#witness, ...keys };
   }
 
   async checkHealth(): Promise<BackendCheck> {

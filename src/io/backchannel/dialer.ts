@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
 import { isLoopbackHost, type Cancel, type Clock, type Random } from '../../base/index.ts';
-import { keyedClient } from '../tls-port/index.ts';
+import { keyedClient, secretsOf } from '../tls-port/index.ts';
 import {
   respondToChallenge,
   nonceIn,
@@ -136,7 +136,11 @@ export class Dial {
     const previous = this.#socket;
     this.#encryption = 'tls';
     const { host, port } = peer;
-    this.#tcp = connectTls({ host, port, ...keyedClient({ use: 'backchannel', name, secret }) });
+    this.#tcp = connectTls({
+      host,
+      port,
+      ...keyedClient({ use: 'backchannel', name, ...secretsOf(secret) }),
+    });
     this.#socket = this.#open(this.#tcp);
     previous.terminate();
   }

@@ -17,7 +17,7 @@ import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
 import { tlsIn } from './encryption.ts';
 import { generationIn } from './generation.ts';
-import { isSameSecret } from '../tls-port/index.ts';
+import { isSameSecret, acceptedSecrets, secretsOf, type SecretSource } from '../tls-port/index.ts';
 import { is, isObject, isString, isUnsignedInteger, shape } from './validate.ts';
 
 /** The version of these messages and of everything that follows them. Both servers must have the same. */
@@ -52,7 +52,7 @@ export type PairCredentials = Readonly<{
   server: ServerName;
   incarnation: Incarnation;
   pairName: string;
-  secret: string;
+  secret: SecretSource;
 }>;
 
 type Challenge = Readonly<{ lockstep: typeof VERSION; nonce: string }>;
@@ -102,7 +102,8 @@ export function respondToChallenge(
   if (!isChallenge(read)) return { kind: 'refused', refusal: 'nonsense' };
   const { server, incarnation, pairName: pair } = self;
   const fields = { server, incarnation, pair, listenerNonce: read.nonce, dialerNonce: nonce };
-  const proof = proofOf('dialer', fields, self.secret);
+  const { secret } = secretsOf(self.secret);
+  const proof = proofOf('dialer', fields, secret);
   return {
     kind: 'answer',
     text: JSON.stringify({
@@ -115,7 +116,7 @@ export function respondToChallenge(
     } satisfies DialerProof),
     isWelcomedBy: (text) => {
       const welcome = parsed(text);
-      return isWelcome(welcome) && isSameSecret(welcome.proof, proofOf('listener', fields, self.secret));
+      return isWelcome(welcome) && isSameSecret(welcome.proof, proofOf('listener', fields, secret));
     },
   };
 }
@@ -133,10 +134,12 @@ export function verifyResponse(response: string, self: PairCredentials, nonce: s
   if (read.incarnation === self.incarnation) return { kind: 'refused', refusal: 'self' };
   if (read.server === self.server) return { kind: 'refused', refusal: 'sameServer' };
   const fields = { ...read, listenerNonce: nonce, dialerNonce: read.nonce };
-  if (!isSameSecret(read.proof, proofOf('dialer', fields, self.secret)))
-    return { kind: 'refused', refusal: 'secret' };
+  const secret = acceptedSecrets(self.secret).find((one) =>
+    isSameSecret(read.proof, proofOf('dialer', fields, one)),
+  );
+  if (secret === undefined) return { kind: 'refused', refusal: 'secret' };
   if (tlsIn(read.nonce) === null) return { kind: 'refused', refusal: 'version' };
-  const welcome: Welcome = { proof: proofOf('listener', fields, self.secret) };
+  const welcome: Welcome = { proof: proofOf('listener', fields, secret) };
   return { kind: 'proven', welcome: JSON.stringify(welcome), generation: generationIn(read.nonce) };
 }
 

@@ -22,7 +22,14 @@ import { pipeline, Readable } from 'node:stream';
 import { errorText } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
 import type { RpcResult, RpcHandler, Bytes, LineProbe, PeerRpc } from '../../ports/index.ts';
-import { isSameSecret, isSecure, keyedClient } from '../tls-port/index.ts';
+import {
+  isSameSecret,
+  isSecure,
+  keyedClient,
+  acceptedSecrets,
+  secretsOf,
+  type SecretSource,
+} from '../tls-port/index.ts';
 import type { Encryption } from './encryption.ts';
 import { answerLineProbe, LINE_PATH, LINE_SUBJECT, openLineProbe } from './http-line-probe.ts';
 import { paced } from './pacing.ts';
@@ -43,7 +50,7 @@ type PeerInfo = Readonly<{ incarnation: Incarnation; answers: readonly string[] 
 export type HttpPeerRpcDeps = Readonly<{
   incarnation: Incarnation;
   pairName: string;
-  secret: string;
+  secret: SecretSource;
   peer: BackchannelAddress;
   /** Null while the peer is not connected. */
   peerInfo: () => PeerInfo | null;
@@ -93,7 +100,7 @@ export class HttpPeerRpc implements PeerRpc {
   }
 
   fetch(subject: string, payload: unknown, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<RpcResult<Bytes>> {
-    const { incarnation, peer, peerInfo } = this.#deps;
+    const { incarnation, peer, peerInfo, secret } = this.#deps;
     const info = peerInfo();
     if (info === null) return Promise.resolve({ kind: 'silent', why: 'the other server is not connected' });
     if (!info.answers.includes(subject))
@@ -104,7 +111,10 @@ export class HttpPeerRpc implements PeerRpc {
     const body = Buffer.from(JSON.stringify(payload ?? null));
     const number = ++this.#lastNumber;
     const digest = digestOf(body);
-    const proof = this.#proof({ from: incarnation, to: info.incarnation, number, subject, digest });
+    const proof = proofOf(
+      { from: incarnation, to: info.incarnation, number, subject, digest },
+      secretsOf(secret).secret,
+    );
     return new Promise((settle) => {
       const silent = (failure: Error): void => settle({ kind: 'silent', why: failure.message });
       const outgoing = httpRequest(
@@ -140,7 +150,7 @@ export class HttpPeerRpc implements PeerRpc {
 
   #connectTls(): TLSSocket {
     const { peer, pairName: name, secret } = this.#deps;
-    return connectTls({ ...peer, ...keyedClient({ use: 'backchannel', name, secret }) });
+    return connectTls({ ...peer, ...keyedClient({ use: 'backchannel', name, ...secretsOf(secret) }) });
   }
 
   /**
@@ -171,7 +181,10 @@ export class HttpPeerRpc implements PeerRpc {
     if (from === null)
       return refuse(response, 403, 'this server is not connected to the one that sent the request');
     const fields = { from, to: this.#deps.incarnation, number: Number(number), subject, digest };
-    if (!isSameSecret(proof, this.#proof(fields)) || !this.#isNew(from, fields.number))
+    const isProven = acceptedSecrets(this.#deps.secret).some((one) =>
+      isSameSecret(proof, proofOf(fields, one)),
+    );
+    if (!isProven || !this.#isNew(from, fields.number))
       return refuse(response, 403, 'the request does not prove that it comes from the other server');
     if (this.#confidential.has(subject) && !isSecure(request.socket))
       return refuse(response, 403, `requests about ${subject} must be encrypted`);
@@ -200,11 +213,11 @@ export class HttpPeerRpc implements PeerRpc {
     numbers.delete(this.#highest - REPLAY_WINDOW);
     return true;
   }
+}
 
-  #proof({ from, to, number, subject, digest }: SignedFields): string {
-    const signed = JSON.stringify(['lockstep question 1', from, to, number, subject, digest]);
-    return createHmac('sha256', this.#deps.secret).update(signed).digest('hex');
-  }
+function proofOf({ from, to, number, subject, digest }: SignedFields, secret: string): string {
+  const signed = JSON.stringify(['lockstep question 1', from, to, number, subject, digest]);
+  return createHmac('sha256', secret).update(signed).digest('hex');
 }
 
 type SignedFields = Readonly<{

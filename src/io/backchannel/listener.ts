@@ -10,7 +10,7 @@ import { WebSocketServer, type WebSocket } from 'ws';
 import type { Clock, Random } from '../../base/index.ts';
 import { ChannelError, channelErrors } from './errors.ts';
 import { onUpgrade } from '../net/index.ts';
-import { isSecure, keyedServer, TlsPort } from '../tls-port/index.ts';
+import { isSecure, keyedServer, TlsPort, secretsOf } from '../tls-port/index.ts';
 import {
   challengeText,
   verifyResponse,
@@ -114,7 +114,10 @@ export class BackchannelListener {
   #portFor(server: Server): TlsPort {
     const { pairName: name, secret } = this.#deps;
     const ofOtherPairs = new WeakSet();
-    const options = keyedServer({ use: 'backchannel', name, secret }, (socket) => ofOtherPairs.add(socket));
+    const options = keyedServer(
+      () => [{ use: 'backchannel', name, ...secretsOf(secret) }],
+      (socket) => ofOtherPairs.add(socket),
+    );
     return new TlsPort(server, {
       options: { ...options, minVersion: 'TLSv1.3' },
       certificate: () => null,

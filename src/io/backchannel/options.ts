@@ -66,7 +66,12 @@ export const pairIdentityOptions = {
   name: text('', 'Name of the pair. Servers of different pairs refuse each other.', { relation: 'same' }),
   secret: text(
     '',
-    "Secret with which the two servers authenticate each other. Use at least 20 random characters, and make sure that only the server's user can read the profile.",
+    "Secret with which the two servers authenticate each other. Use at least 20 random characters, and make sure that only the server's user can read the profile. On a network, a new secret is refused otherwise.",
     { form: 'secret', relation: 'same' },
+  ),
+  otherSecret: text(
+    '',
+    'Second secret that the pair accepts while pair.secret changes. `lockstep apply` sets and removes it. Empty: none.',
+    { form: 'secret', isEmptyAllowed: true, relation: 'same' },
   ),
 } as const;

@@ -3,7 +3,10 @@
  * witness.
  */
 export { connectionKey } from './connection-key.ts';
+export { acceptedSecrets, secretsOf, type PairSecrets, type SecretSource } from './pair-secrets.ts';
 export {
+  chosenSecret,
+  keyNameIn,
   pskIdentity,
   isSameSecret,
   KEYED_CIPHER,

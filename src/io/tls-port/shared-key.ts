@@ -8,7 +8,12 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { ConnectionOptions, TlsOptions } from 'node:tls';
 
 /** `name`: selects the key. It would be sent in clear text, so only its hash is sent. */
-export type SharedKey = Readonly<{ use: 'backchannel' | 'admin' | 'witness'; name: string; secret: string }>;
+export type SharedKey = Readonly<{
+  use: 'backchannel' | 'admin' | 'witness';
+  name: string;
+  secret: string;
+  otherSecret?: string;
+}>;
 
 /** A shared key works only with SHA-256, and a server that also has a certificate would choose another hash. */
 export const KEYED_CIPHER = 'TLS_AES_128_GCM_SHA256';
@@ -18,27 +23,45 @@ export const derivePsk = ({ use, secret }: SharedKey): Buffer =>
 export const pskIdentity = ({ use, name }: SharedKey): string =>
   createHash('sha256').update(`${use} ${name}`).digest('hex');
 
-/** Options for a TLS server. `onUnknownKey` is called if a client names another key. */
+/** TLS tries only one key. So while there are two secrets, a client adds a tag to say which one it has. */
+const taggedIdentity = (shared: SharedKey): string =>
+  `${pskIdentity(shared)}.${createHmac('sha256', derivePsk(shared)).update('tag').digest('hex').slice(0, 16)}`;
+
+/** Returns the `pskIdentity` in what a client has sent. */
+export const keyNameIn = (identity: string): string => identity.split('.', 1).join('');
+
+/** Returns the secret that a client with this identity must prove. */
+export function chosenSecret(shared: SharedKey, identity: string): string {
+  const { secret, otherSecret = '' } = shared;
+  return otherSecret !== '' && identity === taggedIdentity({ ...shared, secret: otherSecret })
+    ? otherSecret
+    : secret;
+}
+
+/** Options for a TLS server. `keys` is asked for each connection. `onUnknownKey` is called if a client names another key. */
 export function keyedServer(
-  shared: SharedKey | readonly SharedKey[],
+  keys: () => readonly SharedKey[],
   onUnknownKey: (socket: object) => void = () => undefined,
 ): TlsOptions {
-  const keys = new Map([shared].flat().map((one) => [pskIdentity(one), derivePsk(one)]));
   return {
-    pskCallback: (socket, named) => {
-      const key = keys.get(named);
-      if (key === undefined) onUnknownKey(socket);
-      return key ?? null;
+    pskCallback: (socket, identity) => {
+      const shared = keys().find((one) => pskIdentity(one) === keyNameIn(identity));
+      if (shared !== undefined) return derivePsk({ ...shared, secret: chosenSecret(shared, identity) });
+      onUnknownKey(socket);
+      return null;
     },
   };
 }
 
 /**
  * Options for a connection to such a server. It fails if the server does not know the key, whatever
- * certificate it has.
+ * certificate it has. `isTagged`: the key may be the server's other one. The last release knows no tags.
  */
-export function keyedClient(shared: SharedKey): ConnectionOptions {
-  const [psk, identity] = [derivePsk(shared), pskIdentity(shared)];
+export function keyedClient(
+  shared: SharedKey,
+  isTagged = (shared.otherSecret ?? '') !== '',
+): ConnectionOptions {
+  const [psk, identity] = [derivePsk(shared), isTagged ? taggedIdentity(shared) : pskIdentity(shared)];
   return {
     pskCallback: () => ({ psk, identity }),
     minVersion: 'TLSv1.3',

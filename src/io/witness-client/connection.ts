@@ -18,11 +18,11 @@ export class WitnessConnection {
 
   /** Connects. `closed` is called once, however the connection ends. */
   constructor(access: WitnessAccess, closed: () => void = () => undefined) {
-    const { host, port, pair, key } = access;
+    const { host, port, pair } = access;
     const lines = new LineReader();
     this.#access = access;
     this.#closed = closed;
-    this.#socket = connect({ host, port, ...keyedClient(sharedKeyOf(pair, key)) });
+    this.#socket = connect({ host, port, ...keyedClient(sharedKeyOf(pair, access)) });
     this.#socket.setNoDelay(true);
     this.#socket.on('secureConnect', () => (this.#isSecure = true));
     this.#socket.on('error', (error: Error) => this.#fail(this.#errorOf(error)));

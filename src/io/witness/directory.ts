@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { errorCode, errorText, nullIfMissing, CodedError } from '../../base/index.ts';
 import { isJsonObject, isNonEmptyString } from '../../core/pair/index.ts';
-import { jsonIn, lineOf, WitnessError, witnessErrors } from '../witness-client/index.ts';
+import { jsonIn, lineOf, WitnessError, witnessErrors, type WitnessKeys } from '../witness-client/index.ts';
 import {
   refusalUnlessLocal,
   makePrivateDirectory,
@@ -19,8 +19,16 @@ import {
 
 export const PAIRS_MAX = 1_000;
 
-/** `added`: changes each time the pair is added, but not when its key is replaced. */
-export type PairEntry = Readonly<{ name: string; key: string; added: string }>;
+/**
+ * `added`: changes each time the pair is added, but not when its key is replaced. `given`: the `keysDigest` of what an
+ * operator has added here, once the pair has changed its keys itself.
+ */
+export type PairEntry = Readonly<{ name: string; added: string; given?: string | undefined }> & WitnessKeys;
+
+export const keysDigest = ({ key, otherKey = '' }: WitnessKeys): string =>
+  createHash('sha256')
+    .update(key + otherKey)
+    .digest('hex');
 
 export const pairsDirectory = (directory: string): string => join(directory, 'pairs');
 
@@ -33,7 +41,8 @@ export function pairDirectory(directory: string, name: string): string {
 /** Older releases know only the first file, and write it without a checksum. So that one counts if it is valid. */
 const entryFiles = (home: string): string[] => [join(home, 'pair.json'), join(home, 'pair-copy.json')];
 
-const checksumOf = ({ name, key, added }: PairEntry): number => crc32(JSON.stringify([name, key, added]));
+const checksumOf = ({ name, key, added, otherKey = '' }: PairEntry): number =>
+  crc32(JSON.stringify([name, key, added]) + otherKey);
 
 /** Null if both files are missing or damaged. */
 export async function readPairEntry(home: string): Promise<PairEntry | null> {
@@ -46,8 +55,8 @@ export async function readPairEntry(home: string): Promise<PairEntry | null> {
 
 /** Writes each file that does not have this entry yet. Returns those that were damaged. Durable when it fulfils. */
 export async function writePairEntry(directory: string, home: string, entry: PairEntry): Promise<string[]> {
-  const { name, key, added } = entry;
-  const line = lineOf({ name, key, added, checksum: checksumOf(entry) });
+  const { name, key, added, otherKey, given } = entry;
+  const line = lineOf({ name, key, added, otherKey, given, checksum: checksumOf(entry) });
   const damaged: string[] = [];
   for (const file of entryFiles(home)) {
     const text = await textOf(file);
@@ -62,9 +71,15 @@ export async function writePairEntry(directory: string, home: string, entry: Pai
 function entryIn(text: string | null): PairEntry | null {
   const value = jsonIn(text ?? '');
   if (!isJsonObject(value)) return null;
-  const { name, key, added, checksum } = value;
+  const { name, key, added, otherKey, given, checksum } = value;
   if (!isNonEmptyString(name) || !isNonEmptyString(key) || !isNonEmptyString(added)) return null;
-  const entry = { name, key, added };
+  const entry = {
+    name,
+    key,
+    added,
+    ...(isNonEmptyString(otherKey) ? { otherKey } : {}),
+    ...(isNonEmptyString(given) ? { given } : {}),
+  };
   return checksum === undefined || checksum === checksumOf(entry) ? entry : null;
 }
 

@@ -5,10 +5,17 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { ThrottledWarnings } from '../../base/index.ts';
+import { type ThrottledWarnings, errorText } from '../../base/index.ts';
 import { isJsonObject } from '../../core/pair/index.ts';
 import { parseWitnessRequest } from '../../core/witness/index.ts';
-import { lineOf, LineReader, witnessErrors, type WitnessInfo } from '../witness-client/index.ts';
+import {
+  lineOf,
+  LineReader,
+  witnessErrors,
+  type WitnessInfo,
+  isWitnessKey,
+  type WitnessKeys,
+} from '../witness-client/index.ts';
 import type { HostedPair } from './hosted-pair.ts';
 
 /** Two keepers, their dead predecessors, and some commands. */
@@ -17,6 +24,8 @@ export const PAIR_CONNECTIONS_MAX = 8;
 export type PairConnectionsContext = Readonly<{
   release: string;
   about: (pair: HostedPair, measures: boolean) => Promise<WitnessInfo>;
+  /** Fulfils when the keys are stored and in effect. */
+  setKeys: (pair: HostedPair, keys: WitnessKeys) => Promise<void>;
   warnings: ThrottledWarnings;
 }>;
 
@@ -25,6 +34,8 @@ export class PairConnections {
   readonly #context: PairConnectionsContext;
   /** Connections by number. The one that has been idle longest comes first. */
   readonly #sockets = new Map<number, TLSSocket>();
+  /** The key that each client has proved. */
+  readonly #keys = new WeakMap<TLSSocket, string>();
   #connections = 0;
 
   constructor(pair: HostedPair, context: PairConnectionsContext) {
@@ -32,7 +43,10 @@ export class PairConnections {
     this.#context = context;
   }
 
-  take(socket: TLSSocket): void {
+  take(socket: TLSSocket, key: string): void {
+    this.#keys.set(socket, key);
+    // The key may have been replaced during the handshake.
+    if (!this.#hasKeyIn(this.pair.entry, socket)) return void socket.destroy();
     this.#connections += 1;
     const connection = this.#connections;
     if (this.#sockets.size >= PAIR_CONNECTIONS_MAX) this.#evict();
@@ -41,6 +55,17 @@ export class PairConnections {
     void this.#serve(connection, socket)
       .catch(() => undefined)
       .then(() => this.#end(connection));
+  }
+
+  /** Ends the connections whose key the pair no longer has. */
+  endOutdated(): void {
+    for (const [connection, socket] of this.#sockets)
+      if (!this.#hasKeyIn(this.pair.entry, socket)) this.#end(connection);
+  }
+
+  #hasKeyIn({ key, otherKey }: WitnessKeys, socket: TLSSocket): boolean {
+    const own = this.#keys.get(socket);
+    return own !== undefined && (own === key || own === otherKey);
   }
 
   endAll(): void {
@@ -71,7 +96,7 @@ export class PairConnections {
       for (const value of lines.values(chunk)) {
         if (!this.#sockets.delete(connection)) return;
         this.#sockets.set(connection, socket);
-        const response = await this.#handle(connection, value);
+        const response = await this.#handle(connection, socket, value);
         if (!this.#sockets.has(connection)) return;
         if (response === null) {
           const code = 'LS_WITNESS_BAD_LINE';
@@ -83,10 +108,11 @@ export class PairConnections {
   }
 
   /** Null if the connection must end. */
-  async #handle(connection: number, value: unknown): Promise<object | null> {
+  async #handle(connection: number, socket: TLSSocket, value: unknown): Promise<object | null> {
     const { about, release } = this.#context;
     if (!isJsonObject(value)) return null;
     if (value['type'] === 'about') return about(this.pair, value['measures'] === true);
+    if (value['type'] === 'keys') return this.#setKeys(socket, value['key'], value['otherKey']);
     const request = parseWitnessRequest(value);
     if (request === 'unknown')
       return {
@@ -98,5 +124,16 @@ export class PairConnections {
     const { response, ends } = await this.pair.handle(connection, request);
     for (const previous of ends) this.#end(previous);
     return response;
+  }
+
+  /** The client's own key must stay, so that a pair never locks itself out. */
+  async #setKeys(socket: TLSSocket, key: unknown, other: unknown): Promise<object | null> {
+    if (!isWitnessKey(key) || !(other === '' || isWitnessKey(other))) return null;
+    const keys = { key, otherKey: other === '' ? undefined : other };
+    if (!this.#hasKeyIn(keys, socket)) return null;
+    return this.#context.setKeys(this.pair, keys).then(
+      () => ({ type: 'stored' }),
+      (error: unknown) => ({ type: 'failed', why: errorText(error) }),
+    );
   }
 }

@@ -14,6 +14,8 @@ import {
   WitnessError,
   witnessErrors,
   type PairSummary,
+  isWitnessKey,
+  type WitnessKeys,
 } from '../witness-client/index.ts';
 import { removeUnlessInUse, fsyncDirectory, platform } from '../platform/index.ts';
 import {
@@ -27,6 +29,7 @@ import {
   readPairEntry,
   writePairEntry,
   type PairEntry,
+  keysDigest,
 } from './directory.ts';
 import { summaryOf } from './hosted-pair.ts';
 import { connectToLocalWitness } from './directory-lock.ts';
@@ -38,23 +41,28 @@ const RESPONSE_TIMEOUT_MS = 5_000;
 /**
  * `known`: the witness already has this pair with this key. `rekeyed`: the key is new, and the record stays.
  * Another key is refused without `replacesKey`, because it may belong to another pair of the same name.
+ * `isRepeated`: the keys are added at each start, so they must not undo a change that the pair has made since.
  */
 export function addHostedPair(
   directory: string,
-  { name, key }: Readonly<{ name: string; key: string }>,
-  { replacesKey = false }: Readonly<{ replacesKey?: boolean }> = {},
+  { name, key, otherKey }: Readonly<{ name: string }> & WitnessKeys,
+  { replacesKey = false, isRepeated = false }: Readonly<{ replacesKey?: boolean; isRepeated?: boolean }> = {},
 ): Promise<'added' | 'known' | 'rekeyed'> {
   return inDirectory(directory, async () => {
     checkForm(name, key);
     await prepareDirectory(directory);
     const home = pairDirectory(directory, name);
     const [homes, before] = [await pairDirectories(directory), await readPairEntry(home)];
+    if (isRepeated && before?.given === keysDigest({ key, otherKey })) return 'known';
     if (before !== null && before.key !== key && !replacesKey)
       throw new WitnessError(
         'LS_WITNESS_PAIR_TAKEN',
         witnessErrors.LS_WITNESS_PAIR_TAKEN(name.replaceAll(/\p{C}/gu, ' ')),
       );
-    const entry = { name, key, added: before?.added ?? randomUUID() };
+    const entry =
+      before !== null && !replacesKey
+        ? before
+        : { name, key, otherKey, added: before?.added ?? randomUUID() };
     if (homes.includes(home)) await writePairEntry(directory, home, entry);
     else if (homes.length < PAIRS_MAX) await create(directory, entry);
     else throw new WitnessError('LS_WITNESS_PAIRS', witnessErrors.LS_WITNESS_PAIRS(PAIRS_MAX));
@@ -93,7 +101,7 @@ function checkForm(name: string, key: string): void {
   };
   if (name === '' || Buffer.byteLength(name) > NAME_BYTES_MAX)
     refuse(`its name must have 1 to ${NAME_BYTES_MAX} bytes`);
-  if (!/^[0-9a-f]{64}$/.test(key)) refuse('its key must have 64 hexadecimal digits');
+  if (!isWitnessKey(key)) refuse('its key must have 64 hexadecimal digits');
 }
 
 /** Adds the pair atomically. The disk space for its copies is allocated now. */

@@ -8,7 +8,14 @@ import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { ThrottledWarnings } from '../../base/index.ts';
-import { connectionKey, pskIdentity, KEYED_CIPHER, derivePsk } from '../tls-port/index.ts';
+import {
+  connectionKey,
+  pskIdentity,
+  KEYED_CIPHER,
+  derivePsk,
+  chosenSecret,
+  keyNameIn,
+} from '../tls-port/index.ts';
 import { sharedKeyOf, WitnessError, witnessErrors, witnessText } from '../witness-client/index.ts';
 import { PAIRS_MAX, describeFsError, type PairEntry } from './directory.ts';
 
@@ -24,12 +31,18 @@ export class WitnessListener {
   /** The pairs, by the PSK identity that a client sends to select their key. */
   #entries = new Map<string, PairEntry>();
   /** The pair that each client has named; null if it is unknown. */
-  readonly #named = new WeakMap<TLSSocket, Readonly<{ entry: PairEntry | null; from: string }>>();
+  readonly #named = new WeakMap<
+    TLSSocket,
+    Readonly<{ entry: PairEntry | null; key: string; from: string }>
+  >();
   /** Connections with a handshake in progress, by address and then by their endpoints, oldest first. */
   readonly #handshakes = new Map<string, Map<string, Socket>>();
   #handshakeCount = 0;
 
-  constructor(warnings: ThrottledWarnings, onAuthenticated: (socket: TLSSocket, entry: PairEntry) => void) {
+  constructor(
+    warnings: ThrottledWarnings,
+    onAuthenticated: (socket: TLSSocket, name: string, key: string) => void,
+  ) {
     this.#warnings = warnings;
     this.#server = createServer({
       minVersion: 'TLSv1.3',
@@ -41,24 +54,25 @@ export class WitnessListener {
       keepAlive: true,
       keepAliveInitialDelay: KEEPALIVE_MS,
       pskCallback: (socket, identity) => {
-        const entry = this.#entries.get(identity) ?? null;
-        this.#named.set(socket, { entry, from: socket.remoteAddress ?? 'an unknown address' });
-        return entry === null ? null : derivePsk(sharedKeyOf(entry.name, entry.key));
+        const entry = this.#entries.get(keyNameIn(identity)) ?? null;
+        const key = entry === null ? '' : chosenSecret(sharedKeyOf(entry.name, entry), identity);
+        this.#named.set(socket, { entry, key, from: socket.remoteAddress ?? 'an unknown address' });
+        return entry === null ? null : derivePsk(sharedKeyOf(entry.name, { key }));
       },
     });
     this.#server.prependListener('connection', (socket: Socket) => this.#onConnection(socket));
     this.#server.on('tlsClientError', (error, socket) => this.#refused(socket, error));
     this.#server.on('secureConnection', (socket) => {
-      const entry = this.#named.get(socket)?.entry ?? null;
+      const { entry = null, key = '' } = this.#named.get(socket) ?? {};
       this.#endHandshake(socket.remoteAddress ?? '', connectionKey(socket));
       socket.on('error', () => undefined);
       if (entry === null) socket.destroy();
-      else onAuthenticated(socket, entry);
+      else onAuthenticated(socket, entry.name, key);
     });
   }
 
   admit(entries: readonly PairEntry[]): void {
-    this.#entries = new Map(entries.map((entry) => [pskIdentity(sharedKeyOf(entry.name, entry.key)), entry]));
+    this.#entries = new Map(entries.map((entry) => [pskIdentity(sharedKeyOf(entry.name, entry)), entry]));
   }
 
   /** Returns the port. */

@@ -5,7 +5,13 @@ import type { TLSSocket } from 'node:tls';
 import { ThrottledWarnings, type Log } from '../../base/index.ts';
 import { WITNESS_KNOWS } from '../../core/witness/index.ts';
 import { SystemClock } from '../system/index.ts';
-import { lineOf, machineId, witnessErrors, type WitnessInfo } from '../witness-client/index.ts';
+import {
+  lineOf,
+  machineId,
+  witnessErrors,
+  type WitnessInfo,
+  type WitnessKeys,
+} from '../witness-client/index.ts';
 import { PairConnections } from './pair-connections.ts';
 import {
   inDirectory,
@@ -16,7 +22,7 @@ import {
   describeFsError,
   witnessId,
   writePairEntry,
-  type PairEntry,
+  keysDigest,
 } from './directory.ts';
 import { WitnessListener } from './witness-listener.ts';
 import { HostedPair } from './hosted-pair.ts';
@@ -77,8 +83,8 @@ class Witness {
   constructor(settings: WitnessSettings) {
     this.#settings = settings;
     this.#warnings = new ThrottledWarnings(new SystemClock(), settings.log);
-    this.#listener = new WitnessListener(this.#warnings, (socket, entry) =>
-      this.#onAuthenticated(socket, entry),
+    this.#listener = new WitnessListener(this.#warnings, (socket, name, key) =>
+      this.#onAuthenticated(socket, name, key),
     );
   }
 
@@ -120,11 +126,28 @@ class Witness {
     return this.#uptimeMs;
   }
 
-  #onAuthenticated(socket: TLSSocket, { name, key }: PairEntry): void {
+  #onAuthenticated(socket: TLSSocket, name: string, key: string): void {
     const connections = this.#pairs.get(pairDirectory(this.#settings.directory, name));
-    // The pair may have been removed, or its key replaced, during the handshake.
-    if (connections?.pair.entry.key === key) connections.take(socket);
-    else socket.destroy();
+    // The pair may have been removed during the handshake.
+    if (connections === undefined) socket.destroy();
+    else connections.take(socket, key);
+  }
+
+  #setKeys(pair: HostedPair, keys: WitnessKeys): Promise<void> {
+    const { directory, log } = this.#settings;
+    const store = async (): Promise<void> => {
+      const { entry } = pair;
+      const given = entry.given ?? keysDigest(entry);
+      await writePairEntry(directory, pairDirectory(directory, entry.name), { ...entry, ...keys, given });
+      await this.#scan();
+      log.write({
+        level: 'info',
+        text: `${entry.name}: a server has set ${keys.otherKey === undefined ? 'one key' : 'two keys'}`,
+      });
+    };
+    const stored = this.#scanning.then(() => inDirectory(directory, store));
+    this.#scanning = stored.catch(() => undefined);
+    return stored;
   }
 
   /** A command on this machine has changed the directory, or lists the pairs. */
@@ -155,8 +178,8 @@ class Witness {
     this.#ignored.delete(home);
     const known = this.#pairs.get(home);
     if (known?.pair.entry.added === entry.added) {
-      if (known.pair.entry.key !== entry.key) known.endAll();
       known.pair.entry = entry;
+      known.endOutdated();
       return;
     }
     await this.#drop(home, false);
@@ -165,7 +188,8 @@ class Witness {
       log.write({ level: 'warn', code: 'LS_WITNESS_COPY', text: witnessErrors.LS_WITNESS_COPY(file) });
     const pair = await HostedPair.load(entry, home, { uptime: () => this.#uptime(), log });
     const about = (of: HostedPair, measures: boolean): Promise<WitnessInfo> => this.#about(of, measures);
-    this.#pairs.set(home, new PairConnections(pair, { release, about, warnings: this.#warnings }));
+    const setKeys = (of: HostedPair, keys: WitnessKeys): Promise<void> => this.#setKeys(of, keys);
+    this.#pairs.set(home, new PairConnections(pair, { release, about, setKeys, warnings: this.#warnings }));
   }
 
   #ignore(home: string, why: string): void {

@@ -47,7 +47,7 @@ export type AccessDeps = QueueTopics &
      * Derived from the pair's secret, so that both servers always give an unknown user the same salt. Otherwise
      * a client could find out which users exist.
      */
-    decoyKey: Uint8Array;
+    decoyKey: () => Uint8Array;
     /** Returns a new nonce for SCRAM. */
     nonce: () => string;
   }>;
@@ -100,7 +100,7 @@ export class LoginMethods {
         found.user = this.#deps.state().user(name);
         const record = found.user?.credential.scram ?? null;
         return record === null
-          ? { record: decoyRecord(decoyKey, name), isDecoy: true }
+          ? { record: decoyRecord(decoyKey(), name), isDecoy: true }
           : { record, isDecoy: false };
       },
     });

@@ -31,12 +31,14 @@ export const applyEndpoint = endpoint({
         'From an earlier response: applies the changes that it has shown. Without it, nothing is changed.',
       ),
     isAlone: z.boolean().optional().describe('Changes only this server if the other one is not responding.'),
+    hasNewSecret: z.boolean().optional().describe('Also changes pair.secret to a random one.'),
     overwrites: z
       .boolean()
       .optional()
       .describe("Replaces shared values in the other server's profile even if they may be newer."),
   }),
-  expectedBody: 'a JSON object with nothing but shown (with hash and servers), isAlone and overwrites',
+  expectedBody:
+    'a JSON object with nothing but shown (with hash and servers), isAlone, hasNewSecret and overwrites',
   responseSchema: resultSchema({
     ...planId,
     file: z.string().describe('The profile on the machine of this server.'),

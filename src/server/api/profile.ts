@@ -164,7 +164,7 @@ const STEP_MS_MAX = 10_000;
 
 function peerProfile({ profile, pair }: ServerContext, { principal }: RequestContext): ProfileEditor {
   const client = peerAdminClient<{ 'POST /profile-part': typeof profilePartEndpoint }>(
-    profile,
+    { current: profile },
     principal.name,
   );
   const request = async (step: keyof ProfileEditor, read: string, changes: readonly ProfileChange[]) => {

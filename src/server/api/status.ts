@@ -362,6 +362,10 @@ export const statusEndpoint = endpoint({
           'Settings that must be the same, and differ on the other server.',
         ),
         error: z.string().optional().describe('Why the server would not start with its file.'),
+        unsafeSecrets: listOf(z.object({ key: z.string(), kind: z.enum(['weak', 'readable']) }))
+          .optional()
+          .describe('Only if other machines can reach the pair.'),
+        hasOtherSecret: z.boolean().optional().describe('A change of pair.secret is not finished.'),
       })
       .optional()
       .describe('Absent if the file, this server and the other one agree. Each list has 20 keys at most.'),

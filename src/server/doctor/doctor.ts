@@ -201,7 +201,7 @@ export class Doctor {
   }
 
   #peerStatus(): Promise<ServerStatus | null> {
-    return peerAdminClient(this.#inEffect()).status();
+    return peerAdminClient({ current: this.#inEffect() }).status();
   }
 
   /** Returns true if the other server is running with another secret. */

@@ -1,6 +1,6 @@
 /** Checks the witness by requesting its status, connecting in the same way as this server's lock keeper. */
 import { witnessFindings, type Finding } from '../../core/doctor/index.ts';
-import { requestWitnessInfo, machineId, witnessKey } from '../../io/witness-client/index.ts';
+import { requestWitnessInfo, machineId, witnessKeys } from '../../io/witness-client/index.ts';
 import { isLoopbackHost, version, witnessAddress, type Profile } from '../../profile/index.ts';
 
 const QUICK_MS = 800;
@@ -17,7 +17,7 @@ export type WitnessReport = Readonly<{
 export async function checkWitness({ lock, pair, peer }: Profile, isQuick: boolean): Promise<WitnessReport> {
   const address = witnessAddress(lock);
   const response = await requestWitnessInfo(
-    { ...address, pair: pair.name, key: witnessKey(pair.secret) },
+    { ...address, pair: pair.name, ...witnessKeys(pair) },
     { timeoutMs: isQuick ? QUICK_MS : TIMEOUT_MS, measures: !isQuick },
   );
   const own = { release: version, machine: machineId() };

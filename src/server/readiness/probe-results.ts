@@ -14,6 +14,12 @@ const PROBE_MS_MAX = 30_000;
 /** `secret`: the ID and digest of what both servers must have alike. */
 type Result = Readonly<{ why: string | null; digest: string; secret: readonly [string, string] | null }>;
 
+/** The ID of a digest that shows which secret the other digests were made with. */
+const KEY_ID = 'pair.secret';
+
+const digestWith = (key: string, text: string): string =>
+  createHmac('sha256', key).update(`probe ${text}`).digest('base64');
+
 type Entry = {
   readonly probe: Probe;
   result: Result | null;
@@ -34,7 +40,8 @@ export class ProbeResults {
   /** Starts the probes that are due. */
   update(profile: Profile, isStandby: boolean): void {
     if (profile !== this.#profile) {
-      const before = new Map(this.#entries.map(({ probe, result }) => [probe.key, result]));
+      const kept = profile.pair.secret === this.#profile?.pair.secret ? this.#entries : [];
+      const before = new Map(kept.map(({ probe, result }) => [probe.key, result]));
       this.#entries = probesOf(profile).map((probe) => ({
         probe,
         result: before.get(probe.key) ?? null,
@@ -58,7 +65,8 @@ export class ProbeResults {
 
   /** The digests of what both servers must have alike, by IDs that are the same on both. */
   get secrets(): Record<string, string> {
-    return Object.fromEntries(this.#entries.flatMap(({ result }) => (result?.secret ? [result.secret] : [])));
+    const all = this.#entries.flatMap(({ result }) => (result?.secret ? [result.secret] : []));
+    return all.length === 0 ? {} : { ...Object.fromEntries(all), [KEY_ID]: this.#keyDigest() };
   }
 
   /** Returns one reason for each subject. A file comes before another system, which may fail because of it. */
@@ -73,10 +81,15 @@ export class ProbeResults {
     return [...found.values()];
   }
 
+  #keyDigest(): string {
+    return digestWith(this.#profile?.pair.secret ?? '', '');
+  }
+
   #whyFailed({ probe, result, schedule }: Entry, theirs: Readonly<Record<string, string>>): string | null {
     if (schedule.is === 'running' && this.#clock.now() - schedule.since > PROBE_MS_MAX)
       return `${probe.key} is not responding`;
     if (result === null || result.secret === null || this.#profile === null) return result?.why ?? null;
+    if ((theirs[KEY_ID] ?? this.#keyDigest()) !== this.#keyDigest()) return null;
     const [id, digest] = result.secret;
     return (theirs[id] ?? digest) === digest
       ? null
@@ -87,11 +100,9 @@ export class ProbeResults {
     const { probe, result: previous } = entry;
     entry.schedule = { is: 'running', since: this.#clock.now() };
     const found = await runProbe(probe);
-    const digestOf = (text: string): string =>
-      createHmac('sha256', key).update(`probe ${text}`).digest('base64');
     if ('why' in found) entry.result = { why: found.why, digest: '', secret: null };
     else {
-      const digest = digestOf(found.content);
+      const digest = digestWith(key, found.content);
       const secret =
         found.account === undefined ? null : ([`${probe.key} ${found.account}`, digest] as const);
       entry.result = { why: null, digest, secret };

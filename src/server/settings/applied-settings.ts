@@ -84,6 +84,10 @@ export class AppliedSettings {
     return this.#peer?.id === this.#deps.peerId() ? this.#peer.level : undefined;
   }
 
+  get hasOlderPeer(): boolean {
+    return this.#deps.hasOlderPeer();
+  }
+
   /** Returns false if the other server would misread this key's value in one of these profiles. */
   canShare(key: ProfileKey, ...snapshots: readonly ProfileSnapshot[]): boolean {
     return !this.#deps.hasOlderPeer() || snapshots.every((one) => isComparable(key, one, this.peerLevel));

@@ -15,6 +15,9 @@ const applyErrors = {
     `nothing was changed, because the profile of the ${other} has other values for ${keys}, and ${why}. To keep those, run lockstep apply --overwrite on the ${other}. To replace them with the values of the ${me}, add --overwrite here. With --dry-run, both only show the result`,
   LS_APPLY_STOP_BOTH: (keys: string) =>
     `nothing was changed, because a running pair can't change ${keys}. Make this change in the profiles of both servers, stop both, and then start them. docs/operate/replace.md shows how to move the lock`,
+  LS_APPLY_SECRET: (why: string, todo: string) => `pair.secret was not changed, because ${why}. ${todo}`,
+  LS_APPLY_SECRET_STOPPED: (why: string) =>
+    `the change of pair.secret has stopped halfway, so the old secret may still work. The pair works as before. When both servers are running, use lockstep apply --new-secret, or write your own to pair.secret, remove pair.otherSecret, and run lockstep apply. The last step reported: ${why}`,
   LS_APPLY_PORT: (section: string, port: number) =>
     `nothing was changed, because both servers are on one machine and would use the port ${port}. Give ${section}.port a different value in each profile, then run lockstep apply again`,
   LS_APPLY_READ_ONLY: (file: string, why: string) =>

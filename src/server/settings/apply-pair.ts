@@ -5,17 +5,21 @@
  * 2. Both write their files. From here on, a server that restarts has the new settings.
  * 3. The standby takes them into effect, and then the active server. So whatever the active server has started with
  *    the new settings, the standby can continue after a takeover.
+ *
+ * A new secret takes several such rounds. The witness gets the keys of each between 1 and 2.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { ApiRefusal } from '../../admin/index.ts';
-import { errorText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import { errorText, otherServer, SERVERS, type ServerName, LAST_RELEASE } from '../../base/index.ts';
+import type { PairSecrets } from '../../io/tls-port/index.ts';
 import { counterpartOf, hostsMayOverlap } from '../../profile/index.ts';
 import type { PlannedChange } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
-import { planApply, sharedKeys, type ApplyPart, type Inspection } from './apply-plan.ts';
+import { planApply, sharedKeys, type ApplyPart, type Inspection, type SecretsState } from './apply-plan.ts';
 import type { PlannedSocket } from './listen-check.ts';
 import { SaveError } from './save-error.ts';
 import { refusalFromError } from './save-pair.ts';
+import { areSameSecrets, nextSecrets, withSecrets } from './secret-steps.ts';
 
 export type CheckedPart = Readonly<{
   changes: readonly PlannedChange[];
@@ -58,6 +62,8 @@ export type ApplyRequest = ApplyTicket &
     shown?: PlanId | undefined;
     isAlone?: boolean | undefined;
     overwrites?: boolean | undefined;
+    /** Changes `pair.secret` to a random one. */
+    hasNewSecret?: boolean | undefined;
   }>;
 
 type PairChange = Omit<PlannedChange, 'path'> & Readonly<{ key: string; on: readonly ServerName[] }>;
@@ -77,20 +83,24 @@ export type ApplyPair = Readonly<{
   /** The server that accepts clients, as far as is known. */
   active: () => ServerName;
   steps: Readonly<Record<ServerName, ApplySteps>>;
+  /** Rejects with `SaveError` unless the witness, if there is one, accepts exactly these secrets afterwards. */
+  setWitnessKeys: (secrets: PairSecrets) => Promise<void>;
 }>;
 
 type Member = Readonly<{ server: ServerName; steps: ApplySteps; part: ApplyPart }>;
+/** `servers`: the secrets of the members. */
+type SecretChange = Readonly<{ wanted: PairSecrets; servers: readonly SecretsState[] }>;
 type Checked = Readonly<{ server: ServerName }> & CheckedPart;
 
 export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise<ApplyReport | ApiRefusal> {
   try {
-    const { members, warnings, whyAway, ...plan } = await planOf(pair, request);
+    const { members, warnings, whyAway, change, ...plan } = await planOf(pair, request);
     const { shown } = request;
     if (shown !== undefined && shown.hash !== plan.hash)
       throw outdatedError(shown, otherServer(pair.me), whyAway);
     const checked = await (shown === undefined
-      ? check(pair, members)
-      : commit(pair, members, { id: request.id, by: request.by }));
+      ? check(pair, change === null ? members : withStep(members, change.wanted, change))
+      : commitAll(pair, members, { id: request.id, by: request.by }, change));
     return {
       kind: 'done',
       ...plan,
@@ -103,11 +113,16 @@ export async function applyPair(pair: ApplyPair, request: ApplyRequest): Promise
     };
   } catch (error) {
     const refusal = refusalFromError(error);
-    return refusal.code === 'LS_APPLY_UNCONFIRMED' ? { ...refusal, kind: 'failed' } : refusal;
+    return ['LS_APPLY_UNCONFIRMED', 'LS_APPLY_SECRET_STOPPED'].includes(refusal.code)
+      ? { ...refusal, kind: 'failed' }
+      : refusal;
   }
 }
 
-async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = false }: ApplyRequest) {
+async function planOf(
+  { me, steps, active }: ApplyPair,
+  { isAlone = false, overwrites = false, hasNewSecret = false }: ApplyRequest,
+) {
   const other = otherServer(me);
   const [mine, found] = await Promise.all([
     steps[me].inspect(),
@@ -119,6 +134,19 @@ async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = 
   const theirs = found instanceof PeerMissingError ? null : found;
   const plan = planApply(me, mine, theirs, overwrites);
   const warnings = [...plan.warnings];
+  const change = secretChangeOf(other, mine, theirs, hasNewSecret);
+  if (found instanceof PeerMissingError && change !== null) {
+    // A standby that is only cut off would lock the active server out of the witness.
+    if (!isAlone || active() !== me)
+      throw applyError(
+        'LS_APPLY_SECRET',
+        `the ${other} is not responding (${found.message})`,
+        'Start it, then repeat the command. If it stays away, add --alone on the active server',
+      );
+    warnings.push(
+      `The ${other} can't join until you write the new pair.secret to its profile, and restart it.`,
+    );
+  }
   if (found instanceof PeerMissingError) {
     const shared = plan.own.keys
       .filter((key) => sharedKeys().some((one) => one.key === key) || counterpartOf(key) !== null)
@@ -133,9 +161,78 @@ async function planOf({ me, steps }: ApplyPair, { isAlone = false, overwrites = 
     return part === null ? [] : [{ server, steps: steps[server], part }];
   });
   const shown = members.map(({ part }) => [part.hash, part.keys, Object.keys(part.values)]);
-  const hash = createHash('sha256').update(JSON.stringify(shown)).digest('hex');
+  const hash = createHash('sha256')
+    .update(JSON.stringify([shown, change !== null]))
+    .digest('hex');
   const whyAway = found instanceof PeerMissingError ? found.message : null;
-  return { hash, servers: members.map(({ server }) => server), file: mine.file, members, warnings, whyAway };
+  return {
+    hash,
+    servers: members.map(({ server }) => server),
+    file: mine.file,
+    members,
+    warnings,
+    whyAway,
+    change,
+  };
+}
+
+/** Returns null if the servers run with the secrets in this server's file. */
+function secretChangeOf(
+  other: ServerName,
+  mine: Inspection,
+  theirs: Inspection | null,
+  hasNewSecret: boolean,
+): SecretChange | null {
+  const servers = [mine, theirs].flatMap((one) => one?.secrets ?? []);
+  const wanted = hasNewSecret
+    ? { secret: randomBytes(24).toString('hex'), otherSecret: '' }
+    : mine.secrets?.file;
+  if (wanted === undefined || servers.every(({ running }) => areSameSecrets(running, wanted))) return null;
+  if (theirs !== null && theirs.secrets === undefined)
+    throw applyError(
+      'LS_APPLY_SECRET',
+      `the ${other} runs ${LAST_RELEASE}`,
+      'Undo any edit of it, and finish the upgrade first',
+    );
+  return { wanted, servers };
+}
+
+const withStep = (members: readonly Member[], step: PairSecrets, { servers }: SecretChange): Member[] =>
+  members.map((member) => ({ ...member, part: withSecrets(member.part, step, servers) }));
+
+/** The first round has all other changes too. */
+async function commitAll(
+  pair: ApplyPair,
+  members: readonly Member[],
+  ticket: ApplyTicket,
+  change: SecretChange | null,
+): Promise<Checked[]> {
+  if (change === null) return commit(pair, members, ticket);
+  const { wanted } = change;
+  let step = nextSecrets(wanted, change.servers);
+  const checked = await commit(pair, withStep(members, step, change), ticket, step);
+  try {
+    while (!areSameSecrets(step, wanted)) {
+      const found = await Promise.all(
+        members.map(async (member) => ({ ...member, now: await member.steps.inspect() })),
+      );
+      const servers = found.flatMap(({ now }) => now.secrets ?? []);
+      if (servers.length < members.length || !servers.every(({ running }) => areSameSecrets(running, step)))
+        throw applyError('LS_APPLY_CHANGED');
+      step = nextSecrets(
+        wanted,
+        servers.map(({ running }) => ({ running, file: running })),
+      );
+      const next = found.map(({ now, ...member }) => ({
+        ...member,
+        part: { hash: now.hash, keys: [], values: {}, copy: [] },
+      }));
+      await commit(pair, withStep(next, step, { wanted, servers }), ticket, step);
+    }
+  } catch (error) {
+    throw applyError('LS_APPLY_SECRET_STOPPED', errorText(error));
+  }
+  return checked;
 }
 
 /** Says why the plan that was shown no longer holds. `whyAway`: null if the other server takes part now. */
@@ -156,12 +253,18 @@ async function check({ me }: ApplyPair, members: readonly Member[]): Promise<Che
   }
 }
 
-async function commit(pair: ApplyPair, members: readonly Member[], ticket: ApplyTicket): Promise<Checked[]> {
+async function commit(
+  pair: ApplyPair,
+  members: readonly Member[],
+  ticket: ApplyTicket,
+  secrets?: PairSecrets,
+): Promise<Checked[]> {
   const checked: Checked[] = [];
   try {
     for (const { server, steps, part } of members)
       checked.push(await checkOn(server, steps.prepare(ticket, part)));
     refuseSharedPort(checked);
+    if (secrets !== undefined) await pair.setWitnessKeys(secrets);
     for (const { server, steps } of standbyFirst(pair, members))
       await steps.write(ticket).catch((error: unknown) => Promise.reject(errorOn(server, error)));
   } catch (error) {

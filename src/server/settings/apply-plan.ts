@@ -1,5 +1,6 @@
 /** Plans an apply: decides for each key which server's file has the value to use, and which server must take it. */
 import { otherServer, type ServerName } from '../../base/index.ts';
+import type { PairSecrets } from '../../io/tls-port/index.ts';
 import { counterpartOf, isShared, profileKeys, type Leaf, type LeavesByKey } from '../../profile/index.ts';
 import type { Origin } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
@@ -19,12 +20,16 @@ export type KeyState = Readonly<{
   leaves?: readonly Leaf[] | undefined;
 }>;
 
+export type SecretsState = Readonly<{ running: PairSecrets; file: PairSecrets }>;
+
 export type Inspection = Readonly<{
   file: string;
   hash: string;
   keys: Readonly<Record<string, KeyState>>;
   /** The keys that mean something else to the other server's release. Each server keeps its own values. */
   unshared?: readonly string[];
+  /** Absent if the other server has the last release. */
+  secrets?: SecretsState | undefined;
 }>;
 
 /** A change for the copy of the other server's profile. It is made only if the copy has one of the `former` digests. */
@@ -41,14 +46,19 @@ export type ApplyPart = Readonly<{
 export type ApplyPlan = Readonly<{ own: ApplyPart; other: ApplyPart | null; warnings: readonly string[] }>;
 
 /** With different values, the servers would not form a pair, or would use two locks. */
-const PAIR_KEYS: readonly string[] = ['pair.name', 'pair.secret', 'lock.kind', 'lock.at', 'lock.file'];
+const PAIR_KEYS: readonly string[] = ['pair.name', 'lock.kind', 'lock.at', 'lock.file'];
+
+/** These change in steps, which secret-steps.ts plans. */
+export const SECRET_KEYS: readonly string[] = ['pair.secret', 'pair.otherSecret'];
 
 /** Each server has its own interfaces and paths there, so the other one does not get the values. */
 const NEEDED_ON_BOTH: readonly string[] = ['addresses', 'repositories'];
 
 /** Returns the keys that both running servers must have alike. */
 export const sharedKeys = (): ReturnType<typeof profileKeys> =>
-  profileKeys().filter(({ key, option }) => isShared(option) && !PAIR_KEYS.includes(key));
+  profileKeys().filter(
+    ({ key, option }) => isShared(option) && ![...PAIR_KEYS, ...SECRET_KEYS].includes(key),
+  );
 
 type Side = Readonly<{ found: Inspection; keys: Set<string>; values: Record<string, readonly Leaf[]> }>;
 
@@ -59,7 +69,9 @@ export function planApply(
   theirs: Inspection | null,
   overwrites: boolean,
 ): ApplyPlan {
-  const edited = Object.keys(mine.keys).filter((key) => mine.keys[key]?.isEdited === true);
+  const edited = Object.keys(mine.keys).filter(
+    (key) => mine.keys[key]?.isEdited === true && !SECRET_KEYS.includes(key),
+  );
   const fixed = edited.filter((key) => PAIR_KEYS.includes(key));
   if (fixed.length > 0) throw applyError('LS_APPLY_STOP_BOTH', fixed.join(', '));
   const own: Side = { found: mine, keys: new Set(edited), values: {} };
@@ -90,7 +102,12 @@ export function planApply(
     warnings.push(
       `The ${otherServer(me)} would take over without ${missing.join(', ')}. Edit its profile too, and run lockstep apply there.`,
     );
-  const left = Object.keys(theirs.keys).filter((key) => theirs.keys[key]?.isEdited && !other.keys.has(key));
+  const left = Object.keys(theirs.keys).filter(
+    (key) =>
+      theirs.keys[key]?.isEdited &&
+      !other.keys.has(key) &&
+      !(SECRET_KEYS.includes(key) && mine.keys[key]?.isEdited),
+  );
   if (left.length > 0)
     warnings.push(
       `The profile of the ${otherServer(me)} has its own edits of ${left.join(', ')}. To apply them, run lockstep apply on the ${otherServer(me)}.`,

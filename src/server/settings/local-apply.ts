@@ -24,6 +24,7 @@ import { plannedSockets } from './listen-check.ts';
 import type { ProfileFile } from './profile-file.ts';
 import type { ProfileCall } from './profile-thread.ts';
 import { SaveError } from './save-error.ts';
+import { secretsOf } from '../../io/tls-port/index.ts';
 
 /** A reservation ends after this time, in case the request that ends it was lost. */
 const RESERVED_MS = 60_000;
@@ -123,7 +124,18 @@ export class LocalApply {
     const { peerLevel: level } = settings;
     if (level !== undefined)
       keys.push([LEVEL_KEY, { file: level, applied: level, history: { agreed: [] }, isEdited: false }]);
-    return { file: path, hash, keys: Object.fromEntries(keys), unshared: unshared.map(({ key }) => key) };
+    const [running, written] = [applied.profile.pair, snapshot.profile.pair];
+    const secrets =
+      caller === 'peer' && settings.hasOlderPeer
+        ? undefined
+        : { running: secretsOf(() => running), file: secretsOf(() => written) };
+    return {
+      secrets,
+      file: path,
+      hash,
+      keys: Object.fromEntries(keys),
+      unshared: unshared.map(({ key }) => key),
+    };
   }
 
   async #check(part: ApplyPart, caller: 'self' | 'peer'): Promise<CheckedPart> {

@@ -4,14 +4,26 @@ import { serves } from '../../core/pair/index.ts';
 import type { ProfileReport } from '../../core/verdict/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
-import { serviceStopMsMax, type RunningProfile } from '../../profile/index.ts';
+import {
+  serviceStopMsMax,
+  type RunningProfile,
+  type Profile,
+  type SecretFault,
+} from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { AppliedSettings, type SharedDigests } from './applied-settings.ts';
-import { applyPair, PeerMissingError, type ApplyRequest, type ApplySteps } from './apply-pair.ts';
+import {
+  applyPair,
+  PeerMissingError,
+  type ApplyRequest,
+  type ApplySteps,
+  type ApplyPair,
+} from './apply-pair.ts';
 import { LocalApply, type LocalApplyDeps } from './local-apply.ts';
 import { SaveError } from './save-error.ts';
 import { refusalFromError } from './save-pair.ts';
 import { SettingsHistory, type HistoryFile } from './settings-history.ts';
+import { SecretMonitor } from './secret-monitor.ts';
 
 const APPLY_SUBJECT = 'apply';
 const DIGESTS_SUBJECT = 'settings';
@@ -24,7 +36,9 @@ export type SettingsDeps = Pick<
   LocalApplyDeps,
   'file' | 'tryForward' | 'checkQueues' | 'record' | 'machine'
 > &
+  Pick<ApplyPair, 'setWitnessKeys'> &
   Readonly<{
+    secretFaults: (profile: Profile) => Promise<readonly SecretFault[]>;
     running: RunningProfile;
     pair: Pick<ServerCore['pair'], 'state' | 'peerHello' | 'peerRelease'>;
     rpc: PeerRpc;
@@ -65,6 +79,7 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     },
   });
   const local = new LocalApply({ ...deps, settings, peerId });
+  const secrets = new SecretMonitor({ ...deps, history: settings.history });
   const confidential = { isConfidential: true };
   // Both requests are sent by the other server.
   rpc.handle(
@@ -79,7 +94,9 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     repeat(clock, () => settings.compare()),
     repeat(clock, async () => {
       const isDue = settings.hasFileError && clock.now() - readAt >= RECHECK_MS;
-      if (!(await deps.hasFileChanged()) && !isDue) return;
+      const hasChanged = await deps.hasFileChanged();
+      await secrets.check(hasChanged);
+      if (!hasChanged && !isDue) return;
       readAt = clock.now();
       await settings.readFile();
     }),
@@ -90,12 +107,13 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
         // Both server names are present.
         {
           me,
+          setWitnessKeys: deps.setWitnessKeys,
           active: () => (serves(pair.state) ? me : otherServer(me)),
           steps: steps as Record<typeof me, ApplySteps>,
         },
         { ...request, id: random.id() },
       ),
-    report: () => settings.report(),
+    report: () => secrets.addTo(settings.report()),
     differs: (key) => settings.differs(key),
     next: () => settings.next,
     refuseIfBusy: () => local.refuseIfBusy(),

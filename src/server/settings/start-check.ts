@@ -26,6 +26,7 @@ import {
   type ValidatedSource,
 } from '../../profile/index.ts';
 import { listenIssues, type Checker } from './listen-check.ts';
+import { newSecretIssues } from './new-secrets.ts';
 
 export type StartCheck = Readonly<{
   /** The settings that are being replaced: those in use if the server is running. Absent: all settings are checked. */
@@ -35,6 +36,8 @@ export type StartCheck = Readonly<{
   log?: Log;
   /** The start creates the directory of the lock file. */
   hasTrialLock?: boolean;
+  /** The stores of both servers, for a command that checks both profiles. */
+  stores?: readonly string[];
 }>;
 
 /** Rejects with `InvalidProfileError` only if the file can't be read. */
@@ -68,7 +71,9 @@ export async function validateStart(request: ProfileRequest, check: StartCheck):
   const placed = ofMachine
     .flat()
     .map((issue) => ({ where: source.where(issue.key.split('.'), 'value'), ...issue }));
-  return { ...found, issues: [...ofText, ...placed] };
+  const running = checker.kind === 'server' ? before : undefined;
+  const ofSecrets = await newSecretIssues(profile, request, source, { running, stores: check.stores });
+  return { ...found, issues: [...ofText, ...placed, ...ofSecrets] };
 }
 
 type Finding = Omit<ProfileIssue, 'where'> & Readonly<{ key: string }>;

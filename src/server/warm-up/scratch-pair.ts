@@ -110,7 +110,7 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
         options: { ...profile.access, anonymous: 'allow' },
         hashing: new NodeScrypt(),
         key: key(),
-        decoyKey: key(),
+        decoyKey: key,
         nonce: () => random.id(),
       }),
     clients: { peerReference: () => null, self: { version: '', heapBytes: () => 0, pair: () => null } },

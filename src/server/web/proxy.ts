@@ -39,7 +39,7 @@ const BLOCKED_ROUTES = [
 
 export function proxyRoutes(routes: ApiRoutes, server: ServerContext): ApiRoutes {
   // Open pages ask every few seconds, so their requests share a connection.
-  const reader = peerAdminClient(server.profile);
+  const reader = peerAdminClient(server.running);
   return Object.fromEntries(
     Object.entries(routes)
       .filter(([name]) => !BLOCKED_ROUTES.includes(name))
@@ -57,7 +57,7 @@ function proxyRoute(name: string, route: ApiRoute, server: ServerContext, reader
     const params = Object.fromEntries([...query].filter(([key]) => key !== 'on'));
     if (principal.role !== 'decide') params[PERMISSIONS_PARAMETER] = JSON.stringify(permissionsOf(principal));
     const isText = typeof route.responseSchema === 'string';
-    const client = method === 'GET' ? reader : peerAdminClient(server.profile, principal.name);
+    const client = method === 'GET' ? reader : peerAdminClient(server.running, principal.name);
     return client.proxy({ method, path, query: params, isText }, body);
   };
   return {

@@ -230,7 +230,7 @@ export class WebServer {
   async #redeemOnOther(link: string): Promise<WebSession> {
     const { profile } = this.#server;
     const found = isSharedAddress(profile)
-      ? await peerAdminClient<{ 'POST /web-session': typeof webSessionEndpoint }>(profile)
+      ? await peerAdminClient<{ 'POST /web-session': typeof webSessionEndpoint }>({ current: profile })
           .post('/web-session', { link }, { timeoutMs: QUICK_MS_MAX })
           .catch(() => null)
       : null;

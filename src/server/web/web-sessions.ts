@@ -6,7 +6,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { ROLES, type Principal } from '../../admin/index.ts';
-import { isSameSecret } from '../../io/tls-port/index.ts';
+import { isSameSecret, acceptedSecrets, secretsOf, type SecretSource } from '../../io/tls-port/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { DirectoryOperators } from '../operators/directory-operators.ts';
 import { permissionsOf, type OperatorAccounts } from '../operators/operator-accounts.ts';
@@ -31,8 +31,8 @@ type Claims = z.infer<typeof claimsSchema>;
 export type WebSession = Readonly<{ pass: string; until: number } & Principal>;
 
 export type WebSessionsDeps = Readonly<{
-  /** The pair's secret. */
-  secret: string;
+  /** Sessions and links end with the secret under which they were made. */
+  secret: SecretSource;
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   operators: Pick<OperatorAccounts, 'fingerprintOf'>;
   directoryOperators: Pick<DirectoryOperators, 'resume'>;
@@ -42,7 +42,10 @@ export type WebSessionsDeps = Readonly<{
 
 export class WebSessions {
   readonly #deps: WebSessionsDeps;
-  readonly #links = new Map<string, Readonly<{ principal: Principal; mark: string | null; until: number }>>();
+  readonly #links = new Map<
+    string,
+    Readonly<{ principal: Principal; mark: string | null; until: number; secret: string }>
+  >();
 
   /** The key was written, and is not committed yet. */
   #isPreparing = false;
@@ -75,7 +78,13 @@ export class WebSessions {
     for (const [code, { until }] of this.#links)
       if (until < now || this.#links.size >= LINKS_MAX) this.#links.delete(code);
     const code = randomBytes(16).toString('base64url');
-    this.#links.set(code, { principal, mark: this.#fingerprintOf(principal), until: now + LOGIN_LINK_MS });
+    const { secret } = secretsOf(this.#deps.secret);
+    this.#links.set(code, {
+      secret,
+      principal,
+      mark: this.#fingerprintOf(principal),
+      until: now + LOGIN_LINK_MS,
+    });
     return code;
   }
 
@@ -84,6 +93,7 @@ export class WebSessions {
     const found = this.#links.get(code);
     this.#links.delete(code);
     if (found === undefined || found.until < this.#deps.time()) return null;
+    if (!acceptedSecrets(this.#deps.secret).includes(found.secret)) return null;
     if (found.principal.directoryMark !== undefined)
       return this.#deps.directoryOperators.resume(found.principal, found.until - LOGIN_LINK_MS);
     return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
@@ -95,7 +105,7 @@ export class WebSessions {
     const until = this.#deps.time() + WEB_SESSION_MS;
     const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal), directoryMark };
     const text = Buffer.from(JSON.stringify(written)).toString('base64url');
-    const signature = this.#sign(text);
+    const signature = this.#sign(text, secretsOf(this.#deps.secret).secret);
     return signature === null
       ? null
       : { pass: `${PREFIX}${text}.${signature}`, until, name, ...permissionsOf(principal) };
@@ -104,8 +114,8 @@ export class WebSessions {
   /** Null if the session is not valid. Only an account of the directory may have to wait. */
   verify(token: string): Principal | null | Promise<Principal | null> {
     const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
-    const signature = this.#sign(text);
-    if (text === '' || signature === null || !isSameSecret(given, signature)) return null;
+    const signatures = acceptedSecrets(this.#deps.secret).flatMap((secret) => this.#sign(text, secret) ?? []);
+    if (text === '' || !signatures.some((one) => isSameSecret(given, one))) return null;
     // It was written by `issue`, perhaps of another release.
     const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
     if (!read.success || read.data.until < this.#deps.time()) return null;
@@ -124,10 +134,10 @@ export class WebSessions {
     return hasSecret === true ? null : (this.#deps.operators.fingerprintOf(name)?.mark ?? '');
   }
 
-  #sign(text: string): string | null {
+  #sign(text: string, secret: string): string | null {
     const random = this.#deps.metadata.read(METADATA_KEY);
     if (random === null) return null;
-    const key = createHmac('sha256', this.#deps.secret).update(`lockstep web 1 ${random}`).digest();
+    const key = createHmac('sha256', secret).update(`lockstep web 1 ${random}`).digest();
     return createHmac('sha256', key).update(text).digest('base64url');
   }
 }

@@ -46,7 +46,7 @@ const asOther = (fixture: WitnessFixture): WitnessAccess => ({
 
 /** A connection with the pair's key, on which a test can write anything. */
 async function keyed({ host, port, pair, key }: WitnessAccess): Promise<TLSSocket> {
-  const socket = connectTls({ host, port, ...keyedClient(sharedKeyOf(pair, key)) });
+  const socket = connectTls({ host, port, ...keyedClient(sharedKeyOf(pair, { key })) });
   onTestFinished(() => void socket.destroy());
   await once(socket, 'secureConnect');
   return socket.on('error', () => undefined);

@@ -89,7 +89,7 @@ class Rig {
       },
       hashing: this.hashing,
       key: Buffer.alloc(32, 7),
-      decoyKey: Buffer.alloc(32, 8),
+      decoyKey: () => Buffer.alloc(32, 8),
       nonce: () => 'server-nonce',
     });
   }
@@ -346,7 +346,7 @@ test('a generated password does not wait behind those that take long, and is rem
     options: { ...ACCESS_DEFAULTS, anonymous: 'deny' },
     hashing: slow,
     key: Buffer.alloc(16),
-    decoyKey: Buffer.alloc(16),
+    decoyKey: () => Buffer.alloc(16),
     nonce: () => 'n',
   });
   const login = (userName: string, password: string): LoginResult | Promise<LoginResult> =>
@@ -403,7 +403,7 @@ test('a flood is refused beyond a bound, and a hash that fails is no verdict', a
     options: { ...ACCESS_DEFAULTS, anonymous: 'deny' },
     hashing: { scrypt: noMemory, pbkdf2: noMemory },
     key: Buffer.alloc(16),
-    decoyKey: Buffer.alloc(16),
+    decoyKey: () => Buffer.alloc(16),
     nonce: () => 'n',
   });
   const given = {

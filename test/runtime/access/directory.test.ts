@@ -124,7 +124,7 @@ class Rig {
       state: () => this.state,
       options: { ...ACCESS_DEFAULTS, passwordless: 'allow', certificateNames: 'any' },
       hashing: { scrypt, pbkdf2: scrypt },
-      ...{ key, decoyKey: key, nonce: () => '' },
+      ...{ key, decoyKey: () => key, nonce: () => '' },
     });
     this.access.useDirectory(this.service);
     this.service.onChange(

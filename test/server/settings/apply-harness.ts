@@ -3,10 +3,12 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.ts';
+import type { PairSecrets } from '../../../src/io/tls-port/index.ts';
 import type { RpcHandler } from '../../../src/ports/index.ts';
 import {
   loadProfile,
   RunningProfile,
+  secretFaults,
   type Profile,
   type ProfileRequest,
 } from '../../../src/profile/index.ts';
@@ -30,9 +32,11 @@ type Server = {
   settings: OpenSettings;
 };
 
+export const SECRET = 'a-secret-of-the-tests-0123456789';
+
 const textOf = (server: ServerName): string => `# The ${server}.
 server: ${server}
-pair: { name: plant, secret: a-secret-of-the-tests-0123456789 }
+pair: { name: plant, secret: ${SECRET} }
 peer: { host: 127.0.0.1 }
 lock: { kind: witness, at: 127.0.0.1 }
 store: { path: store }
@@ -45,6 +49,8 @@ export class ApplyHarness {
   #count = 0;
   active: ServerName = 'primary';
   readonly sets: Record<ServerName, string[]> = { primary: [], secondary: [] };
+  /** The secrets whose keys the witness accepts. */
+  witness: PairSecrets = { secret: SECRET, otherSecret: '' };
   readonly events: string[] = [];
   /** What each server's store has about earlier settings. */
   readonly histories: Record<ServerName, string> = { primary: '', secondary: '' };
@@ -191,6 +197,12 @@ export class ApplyHarness {
         },
       },
       hasFileChanged: async () => true,
+      secretFaults: (profile: Profile) => secretFaults(profile, request),
+      setWitnessKeys: async (secrets: PairSecrets) => {
+        await step('tells the witness');
+        this.witness = secrets;
+        await step('has told the witness');
+      },
       machine: this.home(name),
       historyFile: {
         text: this.histories[name],

@@ -63,7 +63,9 @@ test('the other server gets the shared keys and keeps its comments, and the copi
 });
 
 test('a value that one profile has written wins over the new default of the other', async () => {
-  const pair = await ApplyHarness.start((server) => (server === 'primary' ? 'admin: { previews: show }\n' : ''));
+  const pair = await ApplyHarness.start((server) =>
+    server === 'primary' ? 'admin: { previews: show }\n' : '',
+  );
   for (const server of SERVERS)
     expect(await pair.plan(server)).toMatchObject({
       changes: [{ key: 'admin.previews', after: 'show', on: ['secondary'] }],
@@ -250,7 +252,7 @@ test('an edit after the plan, an invalid file and a new secret of the pair are r
     code: 'LS_APPLY_CHANGED',
     why: expect.stringContaining('a profile was edited'),
   });
-  await pair.edit('primary', 'another-secret', 'a-secret');
+  await pair.edit('primary', 'name: mill', 'name: plant');
   expect(await pair.apply('primary')).toMatchObject({ code: 'LS_APPLY_STOP_BOTH' });
   await pair.edit('primary', 'mqtt: { qosMax: 7 }\n');
   await pair.tick();

@@ -12,13 +12,13 @@ function routesWith(adminPort: number): ApiRoutes {
   const profile = {
     server: 'primary',
     admin: { tls: 'offered' },
-    pair: { secret: SECRET },
+    pair: { secret: SECRET, otherSecret: '' },
     peer: { host: '127.0.0.1', adminPort },
     services: {},
     mqtt: { packetSizeMax: 1_000 },
     amqp: { messageSizeMax: 1_000 },
   };
-  const server = { profile } as unknown as ServerContext; // The test needs no other part.
+  const server = { profile, running: { current: profile } } as unknown as ServerContext; // The test needs no other part.
   return proxyRoutes(routesOf(server), server);
 }
 

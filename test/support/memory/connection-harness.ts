@@ -302,7 +302,7 @@ export const accessTo = (
     dottedPrefixes: [''],
     hashing,
     key: Buffer.alloc(32, 1),
-    decoyKey: Buffer.alloc(32, 2),
+    decoyKey: () => Buffer.alloc(32, 2),
     nonce: () => 'nonce',
   });
 

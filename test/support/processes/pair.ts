@@ -178,6 +178,8 @@ export class PairUnderTest {
   readonly serverSettings: Record<ServerName, string[]> = { primary: [], secondary: [] };
   /** Otherwise AMQP, OpenWire and STOMP are off unless a test sets them, because the shipped profile has fixed ports. */
   usesListenersOfProfile = false;
+  /** The secret in the test's own profiles. Null: the servers get `SECRET` with `--set`. */
+  secretOfProfile: string | null = null;
   readonly #sets: readonly string[];
   readonly #all: ServerUnderTest[] = [];
   readonly #statusClients = new Map<string, ServerClient>();
@@ -231,7 +233,7 @@ export class PairUnderTest {
     const { host, adminHost } = this.hosts[name];
     return [
       ...(this.#isOnNetwork() ? ['access.anonymous=allow'] : []),
-      `pair.secret=${SECRET}`,
+      ...(this.secretOfProfile === null ? [`pair.secret=${SECRET}`] : []),
       ...LISTENERS.map((listener) => `listeners.${listener}.host=${host}`),
       `backchannel.host=${host}`,
       `admin.host=${adminHost}`,
@@ -325,7 +327,7 @@ export class PairUnderTest {
     return new AdminClient<Endpoints>({
       host: this.hosts[name].adminHost,
       port: this.ports[name].admin,
-      secret: SECRET,
+      secret: () => ({ secret: this.secretOfProfile ?? SECRET, otherSecret: '' }),
       by,
     });
   }

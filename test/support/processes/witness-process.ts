@@ -83,7 +83,8 @@ export class WitnessUnderTest {
   }
 
   async #summary() {
-    const access = { host: this.#host, port: this.port, pair: PAIR.name, key: PAIR.key };
+    const key = witnessKey(this.#pair.secretOfProfile ?? SECRET);
+    const access = { host: this.#host, port: this.port, pair: PAIR.name, key };
     const asked = await requestWitnessInfo(access, { timeoutMs: 5_000, measures: false });
     return asked.kind === 'answered' ? asked.pair : null;
   }

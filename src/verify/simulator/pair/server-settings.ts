@@ -38,7 +38,7 @@ const anonymousOnly = (broker: Broker): AccessController =>
     options: ACCESS_DEFAULTS,
     hashing: { scrypt: hashed, pbkdf2: hashed },
     key: new Uint8Array(16),
-    decoyKey: new Uint8Array(16),
+    decoyKey: () => new Uint8Array(16),
     nonce: () => 'simulated',
   });
 
