@@ -110,7 +110,7 @@ test('the console works behind both proxies and at IPv6 addresses, through failo
   needPrograms('haproxy', 'nginx');
   const port = await freePort();
   const address = `https://localhost:${port}/broker`;
-  const pair = await freshPair(['web.host=::1', 'peer.clientHost=::1', 'access.anonymous=deny']);
+  const pair = await freshPair(['web.host=::1', 'peer.clientHost=::1', 'access.anonymous=allow']);
   const files = join(pair.home, 'profiles');
   await cp(join(projectDirectory, 'profiles/haprofile1'), files, { recursive: true });
   // The page can't change what --set has set.
