@@ -3,9 +3,14 @@
  * generated from these rows, so their texts are Markdown, with links from that page. `lockstep doctor` shows the rows that
  * concern its pair.
  */
-import { exposesCredential, isLoopbackHost, protocolsOf } from '../../base/index.ts';
-import { enabledListeners, isWebSocket } from '../../io/net/options.ts';
-import { isSetIn, networkListenerKey, type Profile, type RetiredUse } from '../../profile/index.ts';
+import { LISTENER_KINDS, exposesCredential, isLoopbackHost, protocolsOf } from '../../base/index.ts';
+import {
+  enabledListeners,
+  isSetIn,
+  networkListenerKey,
+  type Profile,
+  type RetiredUse,
+} from '../../profile/index.ts';
 
 export type PairFacts = Readonly<{ profile: Profile; retired: readonly RetiredUse[] }>;
 
@@ -58,7 +63,9 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     concerns: ({ profile }) =>
       !isSetIn(profile, ['access', 'anonymous']) &&
       (networkListenerKey(profile.listeners) !== null ||
-        enabledListeners(profile.listeners).some(isWebSocket)),
+        enabledListeners(profile.listeners).some(({ kind }) =>
+          LISTENER_KINDS[kind].transport.startsWith('ws'),
+        )),
   },
   {
     when: 'before',

@@ -1,5 +1,5 @@
 /**
- * What rules mean for a queue that collects topics. Source: docs/clients/access.md, "Queues and forwards".
+ * What rules mean for a queue that collects topics. Source: docs/clients/access.md, "Rules for queues".
  */
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
@@ -15,7 +15,7 @@ const rule = (effect: Rule['effect'], action: Rule['action'], filter: string, cl
   who: '*',
 });
 
-test("a reader needs only the permission for the queue, and gets topics that are denied to it; a denied publisher's message reaches no queue", async () => {
+test("a reader needs the permission for the queue, and no rule may deny it a topic of the queue; a denied publisher's message reaches no queue", async () => {
   const server = new ConnectionHarness();
   const { proposals } = server;
   const terms = { messagesMax: 9, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 } as const;
@@ -27,26 +27,29 @@ test("a reader needs only the permission for the queue, and gets topics that are
     rule('allow', 'subscribe', '$queue/alarms', 'worker'),
     rule('deny', 'subscribe', 'plant/secret/#', 'worker'),
     rule('allow', 'subscribe', '#', 'viewer'),
+    rule('allow', 'subscribe', '$queue/alarms', 'chief'),
   ])
     proposals.propose({ type: 'access', change: { type: 'addRule', rule: one } }, null);
   proposals.commit();
   await server.connections.open();
-  const [pump, worker, viewer] = [
+  const [chief, pump, worker, viewer] = [
+    server.connected('chief'),
     server.connected('pump'),
     server.connected('worker'),
     server.connected('viewer'),
   ];
-  viewer.send(subscribePacket(1, '$queue/alarms'));
+  for (const client of [chief, viewer]) client.send(subscribePacket(1, '$queue/alarms'));
   worker.send(subscribePacket(1, '$queue/alarms'), subscribePacket(2, 'plant/secret/alarm'));
   proposals.commit();
   await new Promise((resolve) => setImmediate(resolve));
-  expect([viewer.packets(), worker.packets().sort()]).toEqual([['9003000180'], ['9003000101', '9003000280']]);
+  expect([viewer.packets(), worker.packets().sort()]).toEqual([['9003000180'], ['9003000180', '9003000280']]);
+  expect(chief.packets()).toEqual(['9003000101']);
 
   pump.send(
-    publishPacket('plant/other/alarm', 'denied', 1),
-    publishPacket('plant/secret/alarm', 'hidden', 2),
+    publishPacket('plant/secret/alarm', 'hidden', 1),
+    publishPacket('plant/other/alarm', 'denied', 2),
   );
   proposals.commit();
   await new Promise((resolve) => setImmediate(resolve));
-  expect(worker.packets()).toEqual(['plant/secret/alarm=hidden q1 #1']);
+  expect([chief.packets(), worker.packets()]).toEqual([['plant/secret/alarm=hidden q1 #1'], []]);
 });

@@ -31,13 +31,17 @@ describe.each(PROTOCOL_NAMES)('%s', (protocol: ProtocolName) => {
     (await connect(pair, user)).consume(address);
 
   test.each([
-    ['both', false],
-    ['queue', true],
+    ['both', 'denied', false],
+    ['queue', 'denied', false],
+    ['both', 'not allowed', false],
+    ['queue', 'not allowed', true],
   ] as const)(
-    'with virtualTopicRights %s, reading the queue of a denied topic and its dead letters is %s',
-    async (virtualTopicRights, may) => {
+    'with virtualTopicRights %s, reading the queue of a topic that is %s, and its dead letters, is %s',
+    async (virtualTopicRights, topicIs, may) => {
       const pair = await withVirtualTopic({ virtualTopicRights });
-      await pair.commit(rule('deny', 'bob', 'VirtualTopic/pay'));
+      const everybody = { effect: 'allow', who: '*', action: 'both', filter: '#', clientId: null } as const;
+      if (topicIs === 'denied') await pair.commit(rule('deny', 'bob', 'VirtualTopic/pay'));
+      else await pair.commit(rule('allow', 'ann', '#'), access({ type: 'removeRule', rule: everybody }));
       for (const address of [`$queue/${VIRTUAL}`, `$queue/DLQ.${VIRTUAL}`]) {
         const bob = await connect(pair, 'bob');
         expect([await bob.consume(address), bob.received().length]).toEqual([may, Number(may)]);
