@@ -23,8 +23,8 @@ const AMQP = 'listeners: { amqp: { enabled: true } }\n';
 const OF_JMS = ['store.whenSlow', 'durableSubscriptions.whenFull', 'access.jmsxUserId'];
 
 test.each([
-  ['', ['store.whenSlow', 'Rename']],
-  ['queues: { orders: {} }', ['store.whenSlow', 'admin.previews', 'redeliveryDelay']],
+  ['', ['store.whenSlow', 'access.jmsxUserId', 'Rename']],
+  ['queues: { orders: {} }', ['store.whenSlow', 'access.jmsxUserId', 'admin.previews', 'redeliveryDelay']],
   [AMQP, [...OF_JMS, 'admin.previews', 'redeliveryDelay', 'directDelivery']],
   [
     `${AMQP}admin: { previews: show }\nqueueSettings: { "*": { redeliveryDelay: 0, directDelivery: false } }`,
