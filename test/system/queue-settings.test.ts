@@ -1,5 +1,5 @@
 /**
- * Which pairs have backoff. Source: docs/reference/queues.md.
+ * The settings of queues, as commands show them. Source: docs/reference/queues.md.
  *
  * @module-tag integration
  */
@@ -14,14 +14,14 @@ const queue = (pair: PairUnderTest, command: string, ...words: string[]) =>
 const shown = async (pair: PairUnderTest, name: string) =>
   (await queue(pair, 'show', name)).output.replace(/ +/g, ' ');
 
-test('a pair that is founded with queues has backoff, also for queues that come after a failover', async () => {
+test('queues have backoff by default, also those that come after a failover', async () => {
   const { pair, active, passive } = await protectedPair([QUEUES]);
   expect(await queue(pair, 'pause', 'orders')).toMatchObject({ code: 0 });
   pair.server(active).kill('SIGKILL');
   await pair.waitForState(passive, 'STANDALONE');
   expect(await queue(pair, 'create', 'later')).toMatchObject({ code: 0 });
   for (const name of ['orders', 'later'])
-    expect(await shown(pair, name)).toContain('redeliveryDelay 1 s from the default of new pairs');
+    expect(await shown(pair, name)).toContain('redeliveryDelay 1 s default');
   expect((await pair.run('status', passive)).output.replace(/\s+/g, ' ')).toMatch(/orders: .*paused/i);
 });
 
