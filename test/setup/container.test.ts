@@ -174,3 +174,13 @@ test('each secret is new, and the witness takes only its key', async () => {
     'expected the 64 characters',
   );
 });
+
+test('a second secret and its key are accepted for as long as their variables are set', async () => {
+  const [directory, other] = [await scratchDirectory('container'), `9${SECRET}`];
+  expect((await started(directory, { LOCKSTEP_OTHER_SECRET: other })).pair.otherSecret).toBe(other);
+  expect((await started(directory)).pair.otherSecret).toBe('');
+  const [key, otherKey] = [witnessKey(SECRET), witnessKey(other)];
+  expect(
+    await witnessPairFrom({ LOCKSTEP_WITNESS_KEY: key, LOCKSTEP_OTHER_WITNESS_KEY: otherKey }),
+  ).toMatchObject({ key, otherKey });
+});
