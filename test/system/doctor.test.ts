@@ -139,7 +139,7 @@ store: { path: ${name}/store }
           const command = [process.execPath, pair.hosts.primary.main, ...words, '--profile', profiles];
           const program = new ClientProcess(command, { LOCKSTEP_HOME: pair.home });
           const code = await program.ended;
-          return [code, program.lines.map((line) => line.trim()).join(' ')];
+          return [code, [...program.lines, program.stderr].map((line) => line.trim()).join(' ')];
         }),
       );
     };
