@@ -4,7 +4,7 @@
  * - the tables of docs/reference/conformance.md, from the statements of the specifications and the titles of
  *   the tests that cite them
  * - docs/internals/benchmarks.md, from the benchmarks
- * - the tables of docs/operate/monitoring.md, from the metrics
+ * - the tables of docs/operate/monitoring.md, from the metrics and the reasons for drops
  * - the lists of sections in docs/operate/apply.md, from the options
  * - the tables of docs/reference/events.md, from the events and the causes of problems
  * - the tasks of docs/operate/upgrade.md, from the table that `doctor` uses
@@ -18,6 +18,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROBLEM_CAUSES } from '../src/base/index.ts';
 import { UPGRADE_TASKS } from '../src/cli/doctor/upgrade-tasks.ts';
+import {
+  CLIENT_DROP_RULES,
+  DROP_CHOICES,
+  QUEUE_DROP_RULES,
+  type DropRule,
+} from '../src/core/broker/index.ts';
 import { eventTypes, type EventField } from '../src/core/events/index.ts';
 import { transitionTable } from '../src/core/pair/index.ts';
 import { HEADER_RULES } from '../src/core/stomp/index.ts';
@@ -43,12 +49,13 @@ export function generatedFiles(root: string): Map<string, string> {
   const routes = contentOf(api);
   if (routes !== null) made.set(api, apiPage(routes));
   const fill = (path: string, parts: Readonly<Record<string, () => string>>): void => {
-    const text = contentOf(join(root, path));
+    const text = made.get(join(root, path)) ?? contentOf(join(root, path));
     if (text !== null) made.set(join(root, path), withParts(text, parts));
   };
   fill('docs/reference/events.md', { events: eventsPage, causes: causesTable });
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   fill('docs/operate/upgrade.md', { tasks: upgradeTasks });
+  fill('docs/operate/monitoring.md', { drops: dropTables });
   fill('docs/internals/states.md', { states: statesDiagram });
   fill('docs/reference/activemq-differences.md', {
     refused: () => differencesTable('refused', 'in ActiveMQ'),
@@ -57,6 +64,19 @@ export function generatedFiles(root: string): Map<string, string> {
   fill('docs/clients/openwire.md', { client: () => differencesTable('client', 'with both brokers') });
   fill('docs/clients/stomp.md', { headers: stompHeadersTable });
   return made;
+}
+
+function dropTables(): string {
+  const table = (heading: string, rules: Readonly<Record<string, DropRule>>): string =>
+    [
+      `| ${heading} | why | allowed by |`,
+      '|---|---|---|',
+      ...Object.entries(rules).map(
+        ([reason, { why, allowedBy }]) =>
+          `| \`${reason}\` | ${why} | ${allowedBy.map((choice) => DROP_CHOICES[choice]).join('; ')} |`,
+      ),
+    ].join('\n');
+  return `${table('`reason`', QUEUE_DROP_RULES)}\n\n${table('on the way to a client', CLIENT_DROP_RULES)}`;
 }
 
 /** Replaces the text between `<!-- name -->` and `<!-- end -->`. */

@@ -6,6 +6,7 @@ import type {
   FailedCheck,
   DropAccount,
   ForwardReport,
+  BacklogReport,
   SessionQueuesReport,
   UpgradeReport,
   BranchReport,
@@ -71,6 +72,7 @@ export type ServerStatus = ReportedStatus &
     /** Present if `queues` has only the worst. */
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
+    backlogs?: readonly BacklogReport[];
     sessionQueues?: SessionQueuesReport;
     /** Absent once the pair has the current format. */
     upgrade?: UpgradeReport;

@@ -6,7 +6,7 @@ export { ByteReader, ByteWriter, ownCopy } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, isBug, nullIfMissing } from './errors.ts';
-export { LIMITS, PAIR_LIMITS, type PairLimit } from './limits.ts';
+export { LIMITS, NO_LIMIT, PAIR_LIMITS, type PairLimit } from './limits.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { Mutex } from './mutex.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';

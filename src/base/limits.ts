@@ -4,6 +4,9 @@
  */
 const [KIB, MIB] = [1024, 1024 * 1024] as const;
 
+/** The highest limits of a queue. With these, only its share of the disk limits it. */
+export const NO_LIMIT = { messages: 4_000_000_000, bytes: 100_000 * 1024 * MIB } as const;
+
 export const LIMITS = {
   // Totals of a pair.
   users: 100_000,

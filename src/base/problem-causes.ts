@@ -86,6 +86,8 @@ export const PROBLEM_CAUSES = {
   exclusive: holding('queue', 'minor', 'its exclusive consumer holds it up'),
   full: holding('queue', 'critical', 'it is full'),
   producerWaits: holding('queue', 'critical', 'a producer waits for space'),
+  backlogFull: holding('queue', 'critical', 'a backlog has reached its share of the disk or its limit'),
+  backlogGrowing: cause('queue', 'warning', 'a backlog is approaching its share of the disk or its limit'),
   fillingUp: cause('queue', 'minor', 'a durable subscription is half full'),
   suspended: cause('queue', 'minor', 'the rules do not allow its topic'),
   deadLetters: cause('queue', 'minor', 'it has dead letters'),

@@ -4,6 +4,7 @@
  */
 import { OWN_DEAD_LETTER_QUEUE } from './dead-letter-queue.ts';
 import { countText, profileSizeText, profileTimeText } from './format.ts';
+import { NO_LIMIT } from './limits.ts';
 import { choice, count, flag, milliseconds, size, text, type AnyOption, type ValuesOf } from './option.ts';
 
 const GIB = 1024 ** 3;
@@ -23,13 +24,13 @@ const delay = (value: number, meaning: string, min: number) => ({
 export const QUEUE_SETTINGS = {
   messagesMax: setting(
     'Maximum messages',
-    count(1_000_000, 'Maximum number of messages in the queue.', { min: 1, max: 4_000_000_000 }),
+    count(1_000_000, 'Maximum number of messages in the queue.', { min: 1, max: NO_LIMIT.messages }),
   ),
   sizeMax: setting(
     'Maximum size',
     size(GIB, 'Maximum size of the messages in the queue: payloads and properties.', {
       min: 1024,
-      max: 100_000 * GIB,
+      max: NO_LIMIT.bytes,
     }),
   ),
   whenFull: setting(

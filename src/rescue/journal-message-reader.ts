@@ -44,7 +44,7 @@ type WithoutMessage =
   | ('complete' | 'settle' | 'drop' | 'reserve' | 'hand' | 'settleShared' | 'bring' | 'endShared')
   | ('dropRetained' | 'access' | 'adopt' | 'declareQueue' | 'defineQueue' | 'purgeQueue' | 'pauseQueue')
   | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
-  | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend');
+  | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend' | 'configureSession');
 
 type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
 type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaResolve' }>;
@@ -180,6 +180,7 @@ export class JournalMessageReader {
       case 'dropWill':
         this.#wills.delete(op.clientId);
         return null;
+      case 'publishWill':
       case 'fireWill': {
         const will = this.#wills.get(op.clientId);
         this.#wills.delete(op.clientId);

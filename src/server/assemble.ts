@@ -397,6 +397,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...{ dropMonitor, takeovers, trends, batches, certificates, pairLog, eventReplication, clock, log },
     resolver: opened.resolver,
     settingsSweep: opened.settingsSweep,
+    backlogs: opened.backlogs,
     amqp: opened.amqp,
     access: opened.access,
     destinations: opened.destinations,

@@ -52,6 +52,7 @@ export type ServerContext = Pick<
   | 'declarations'
   | 'resolver'
   | 'settingsSweep'
+  | 'backlogs'
   | 'drops'
   | 'admission'
   | 'publisher'

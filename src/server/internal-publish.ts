@@ -29,6 +29,7 @@ export function createInternalPublish(server: ServerCore, clock: Clock): Interna
       connections.now(),
     );
     if ('reason' in content) return callbacks.refused(content);
+    if (connections.spaceGate.isFullFor(content)) return callbacks.refused(admission.whyRefused(content));
     replication.pipeline.propose({ type: 'publish', from: null, ...content }, ({ type }) =>
       type === 'published' ? callbacks.stored() : callbacks.refused(admission.whyRefused(content)),
     );

@@ -20,6 +20,7 @@ import { emptyTotals, FuzzClient, type FuzzTotals } from './fuzz-client.ts';
 export const ATTACKED = [
   'mqtt.packetSizeMax=1024',
   'mqtt.queueMessagesMax=1000',
+  'mqtt.queueWhenFull=dropOldest',
   'mqtt.sessionExpiryMax=20',
   'mqtt.backlogSizeMax=65536',
   'timing.peerTimeout=10000',

@@ -20,6 +20,8 @@ import { FUZZ_USER } from './packet-generator.ts';
 const OPTIONS = {
   packetSizeMax: 1024,
   queueMessagesMax: 60,
+  // Otherwise a client that reads nothing would stop the publishers.
+  queueWhenFull: 'dropOldest',
   inFlightMax: 8,
   receiveMax: 6,
   topicAliasMax: 4,

@@ -54,7 +54,7 @@ test('a forward takes numbers, single topics and units as people write them', as
     from: ['plant/#'],
     to: ['mqtts://a.example.com:8883'],
     ackTimeout: 45_000,
-    limits: { messagesMax: 0, sizeMax: 2 * 1024 ** 3, ageMax: 3 * 86_400_000, full: 'dropOldest' },
+    limits: { messagesMax: 0, sizeMax: 2 * 1024 ** 3, ageMax: 3 * 86_400_000, full: 'refuse' },
     mqtt: { version: '5', qos: '2', keepAlive: 60_000, dialect: 'plain' },
     back: { from: ['cmd/site7/#'], topic: '{{topic}}', qos: '1' },
   });

@@ -56,11 +56,11 @@ queueSettings: { "*": { redeliveryDelay: auto, directDelivery: auto } }`,
 });
 
 test.each([
-  ['', 'dropOldest'],
-  ['mqtt: { queueWhenFull: refuse }', 'refuse'],
+  ['', 'refuse'],
+  ['mqtt: { queueWhenFull: dropOldest }', 'dropOldest'],
 ])('whenFull: mqtt with %j is %s', async (line, whenFull) => {
   const { profile, warnings } = await load(`durableSubscriptions: { whenFull: mqtt }\n${line}`);
-  expect([profile.durableSubscriptions, warnings?.length]).toEqual([{ whenFull }, 1]);
+  expect([profile.durableSubscriptions.whenFull, warnings?.length]).toEqual([whenFull, 1]);
 });
 
 test('autoQueues.limits and the causes that no longer occur stay as they are written', async () => {

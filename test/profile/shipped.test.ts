@@ -8,7 +8,7 @@ import { join, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { filesBelow } from '../../scripts/tidy/project.ts';
-import { SERVERS, LISTENER_KINDS, type ServerName } from '../../src/base/index.ts';
+import { NO_LIMIT, SERVERS, LISTENER_KINDS, type ServerName } from '../../src/base/index.ts';
 import {
   fullProfileText,
   loadProfile,
@@ -84,8 +84,11 @@ function releasedSets(pair: (typeof RELEASED)[number], server: ServerName): stri
     `kind=${kind}`,
     // This default was raised.
     'amqp.linksMax=16384',
-    // This default was changed.
+    // These defaults were changed.
     'access.anonymous=loopback',
+    'mqtt.queueWhenFull=refuse',
+    `mqtt.queueMessagesMax=${NO_LIMIT.messages}`,
+    `mqtt.queueSizeMax=${NO_LIMIT.bytes}`,
     // These listeners are newer.
     ...Object.entries(LISTENER_KINDS).flatMap(([listener, { port }]) =>
       /^(openwire|stomp)/.test(listener) ? [`listeners.${listener}.port=${port + offset}`] : [],

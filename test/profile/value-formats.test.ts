@@ -155,7 +155,7 @@ test.each([
   [
     'queueMessagesMax: 200000',
     'queueMessagesMax: 200.000',
-    '18:21 mqtt.queueMessagesMax: found 200.000, which can mean 200 or 200000, expected a number from 1 to 100000000: write 200 or 200000',
+    '18:21 mqtt.queueMessagesMax: found 200.000, which can mean 200 or 200000, expected a number from 1 to 4000000000: write 200 or 200000',
   ],
   [
     'kP3vX9qLr7TzB2mWf8Hd',

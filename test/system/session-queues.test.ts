@@ -15,7 +15,11 @@ const SOON = { timeout: 40_000, interval: 250 };
 const DEVICE = '<b>scanner-7</b>';
 
 test('the list names a session with a long queue as info, also after a switchover, until it is read', async () => {
-  const pair = await PairUnderTest.create([...shippedTimeouts('default'), 'mqtt.queueMessagesMax=100']);
+  const pair = await PairUnderTest.create([
+    ...shippedTimeouts('default'),
+    'mqtt.queueMessagesMax=100',
+    'mqtt.queueWhenFull=dropOldest',
+  ]);
   onTestFinished(() => Promise.all([closeBrowser(), pair.close()]).then(() => undefined));
   const health = async (): Promise<number> =>
     (await fetch(`http://127.0.0.1:${pair.ports.primary.admin}/health/problems`)).status;

@@ -81,9 +81,9 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
-    condition: 'a full durable subscription should drop its oldest messages',
-    todo: 'Write `durableSubscriptions.whenFull: dropOldest` in both profiles. **It now blocks its topic.**',
-    concerns: getsDefault('durableSubscriptions.whenFull', hasJms),
+    condition: 'an absent reader should lose messages, and never hold up publishers',
+    todo: 'Write `mqtt.queueWhenFull: dropOldest` or [another such policy](recovery.md#a-backlog-is-full) in both profiles. **A full session, subscription, forward or dead-letter queue now refuses messages,** also at a limit that you have set.',
+    concerns: ({ profile }) => !isSetIn(profile, ['mqtt', 'queueWhenFull']),
   },
   {
     when: 'before',
@@ -174,6 +174,15 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     condition: 'a script opens the pair by removing all rules',
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,
+  },
+  {
+    when: 'after',
+    condition: '`mqtt.sessionExpiryMax` should also delete unused JMS subscriptions',
+    todo: 'Write `durableSubscriptions.deleteAfter`. They now stay.',
+    concerns: (facts) =>
+      hasJms(facts) &&
+      isSetIn(facts.profile, ['mqtt', 'sessionExpiryMax']) &&
+      !isSetIn(facts.profile, ['durableSubscriptions', 'deleteAfter']),
   },
   {
     when: 'after',

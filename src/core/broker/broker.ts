@@ -16,6 +16,7 @@ import type { DeclaredQueues } from './declared-queues.ts';
 import { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 import { EMPTY_STATE, type StateReader } from './checkpoint/state-reader.ts';
 import type { GroupDispatch } from './groups/group-dispatch.ts';
+import type { Subscriber } from './groups/groups.ts';
 import { type MessageContent, Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
 import { QUEUE_PREFIX, readerClientId } from './operations/declared-queue.ts';
 import { GeneratedHeaders } from './operations/generated-headers.ts';
@@ -95,10 +96,10 @@ export class Broker {
     this.#memory = new StateMemory(this.#state, this.#applier.queues);
   }
 
-  /** Changes `localBytesMax`, on which no durable state depends. Run the result to drop what is above it. */
-  setLocalBytesMax(localBytesMax: number): SlicedWork<void> {
+  /** Changes `localBytesMax`, on which no durable state depends. */
+  setLocalBytesMax(localBytesMax: number): void {
     this.#sizes = { ...this.#sizes, localBytesMax };
-    return this.#state.locals.setLimit(localBytesMax);
+    this.#state.locals.bytesMax = localBytesMax;
   }
 
   /** The latest pair time (ms) named by an operation; 0 if none was. */
@@ -290,7 +291,7 @@ export class Broker {
 
   /** The part of `clientDrops` that raises an alert. Expiry, QoS 0 and the end of a session are the clients' own choice. */
   get droppedMessages(): number {
-    return this.#state.clientDrops.total(['full', 'tooLarge', 'failed']);
+    return this.#state.clientDrops.total(['full', 'slow', 'tooLarge', 'failed']);
   }
 
   /** Another object after each `load`. */
@@ -323,6 +324,12 @@ export class Broker {
     return clientsIn(this.#state.sessions.all());
   }
 
+  /** The owners of all durable queues. They may start and end during the iteration. */
+  *holders(): Iterable<Subscriber> {
+    yield* this.#state.sessions.all();
+    yield* this.#state.groups.withDurableQueue();
+  }
+
   /** The durable sessions that began after `opId`. */
   sessionsAfter(opId: OpId): Iterable<Session> {
     return clientsIn(this.#state.sessions.after(opId));
@@ -336,6 +343,11 @@ export class Broker {
   /** `load` replaces this object. */
   get submissions(): Pick<OpApplier['submissions'], 'whyFull' | 'canEverFit' | 'planner'> {
     return this.#applier.submissions;
+  }
+
+  /** `load` replaces this object. */
+  get space(): OpApplier['space'] {
+    return this.#applier.space;
   }
 
   /** Opens consumers that have no session. */
@@ -352,6 +364,7 @@ export class Broker {
     | 'readersOf'
     | 'isTooLarge'
     | 'onEnded'
+    | 'onFirstDeadLetter'
     | 'bursts'
     | 'deadLetterQueues'
     | 'owners'
@@ -471,9 +484,9 @@ export class Broker {
 
   /** Starts a session that is not durable and attaches a connection to it. */
   openLocal(clientId: string, bounds: QueueBounds): Session {
-    const queue = this.#state.locals.create((number) => void queue.remove(number));
+    const queue = this.#state.locals.create(() => this.#state.router.overflow(session));
     const settings = { clientId, user: null, bounds, expirySeconds: 0, detachedAt: null };
-    const session = new Session(settings, null, queue);
+    const session: Session = new Session(settings, null, queue);
     session.isAttached = true;
     this.#local.set(session, { compactThrough: 0 });
     return session;

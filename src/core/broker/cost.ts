@@ -38,6 +38,7 @@ export function costOf(op: Op, state: State): number {
       // Its messages count as if the entry had them, because the next checkpoint writes them.
       return branch?.stage === 'prepared' ? costOfWork(branch, router) + branch.value.length / STEP_BYTES : 1;
     }
+    case 'publishWill':
     case 'fireWill': {
       const held = wills.get(op.clientId);
       return held === null ? 1 : costOfMessage({ ...held.will, expiresAt: null }, router);

@@ -16,6 +16,7 @@ import {
   type FailedMessage,
   isDeadLetterQueue,
   NAMED_DEAD_LETTER_SETTINGS,
+  sourceQueueOf,
 } from './operations/dead-letters.ts';
 import {
   type DeclaredQueue,
@@ -79,6 +80,8 @@ function termsAfter(
 export class DeclaredQueues {
   /** Called with each queue that is removed. It must not change the state. */
   onEnded: ((queue: DeclaredQueueView) => void) | null = null;
+  /** Called with each dead-letter queue that its first dead letter has started. It must not change the state. */
+  onFirstDeadLetter: ((name: string) => void) | null = null;
   readonly bursts = new FailureBursts();
   readonly deadLetterQueues = new DeadLetterQueues((name) => this.get(name));
   readonly owners = new QueueOwners();
@@ -87,6 +90,8 @@ export class DeclaredQueues {
   readonly #state: QueueState;
   readonly #byName = new SortedMap<DeclaredQueueView>();
   readonly #byAddress = new Map<string, DeclaredQueueView>();
+  /** The queues `DLQ.<name>`, by that name. */
+  readonly #bySource = new Map<string, DeclaredQueueView>();
   /** The result of `all`; null after a change. */
   #sorted: readonly DeclaredQueueView[] | null = null;
   readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
@@ -105,6 +110,11 @@ export class DeclaredQueues {
   /** Like `get`, for the queue's address. Messages share that string, whereas a part of it would be hashed each time. */
   at(address: string): DeclaredQueueView | null {
     return this.#byAddress.get(address) ?? null;
+  }
+
+  /** Like `get`, for `DLQ.<name>`. It is asked for each message. */
+  deadLettersOf(name: string): DeclaredQueueView | null {
+    return this.#bySource.get(name) ?? null;
   }
 
   /** True if the address is that of a queue, but of none that clients can send to. */
@@ -314,10 +324,11 @@ export class DeclaredQueues {
     if (source !== null) this.bursts.count(source.queue, exhausted, letter.at);
     const named = this.deadLetterQueues.namedFor(letter.queue);
     const name = named ?? deadLetterQueueOf(letter.queue);
-    if (this.get(name) === null && named === null)
-      this.declare({ name, settings: DEAD_LETTER_SETTINGS }, opId, origin);
-    if (this.get(name) === null)
-      this.declare({ name, settings: NAMED_DEAD_LETTER_SETTINGS }, opId, 'automatic');
+    if (this.get(name) === null) {
+      if (named === null) this.declare({ name, settings: DEAD_LETTER_SETTINGS }, opId, origin);
+      else this.declare({ name, settings: NAMED_DEAD_LETTER_SETTINGS }, opId, 'automatic');
+      this.onFirstDeadLetter?.(name);
+    }
     const [marked, limits] =
       named === null ? [asDeadLetter, 'keep' as const] : [asNamedDeadLetter, 'overfill' as const];
     for (const [n, { message, annotations }] of deadLetters.entries()) {
@@ -364,6 +375,7 @@ export class DeclaredQueues {
     const view = { name, settings, terms, origin, queue, opId };
     this.#byName.set(name, view);
     this.#byAddress.set(queueAddress(name), view);
+    if (isDeadLetterQueue(name)) this.#bySource.set(sourceQueueOf(name), view);
     this.owners.record(view, true);
     this.#count(view, 1);
     this.#sorted = null;
@@ -377,6 +389,7 @@ export class DeclaredQueues {
     const { name } = view;
     this.owners.record(view, false);
     this.#byName.delete(name);
+    if (isDeadLetterQueue(name)) this.#bySource.delete(sourceQueueOf(name));
     this.#byAddress.delete(queueAddress(name));
     this.#count(view, -1);
     this.#sorted = null;

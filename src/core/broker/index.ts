@@ -62,7 +62,8 @@ export {
   encodeMessageProperties,
   type NamedProperties,
 } from './operations/message-properties.ts';
-export { type Group } from './groups/group.ts';
+export { Group } from './groups/group.ts';
+export { type Subscriber } from './groups/groups.ts';
 export { selectorFrom } from './groups/message-filter.ts';
 export { SELECTOR_STEPS_MAX } from './selector-budget.ts';
 export {
@@ -82,6 +83,7 @@ export {
   type ReplayBatch,
   type Will,
 } from './operations/op.ts';
+export { dropsAtShare, holderOf, storedSizeOf, type Holder } from './space-limits.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
 export { isOverdue, queuedBytes, queuedTimes, readMessage } from './checkpoint/stored-page.ts';
@@ -151,3 +153,4 @@ export { isUnresolved, type UnresolvedBranch } from './xa/branches.ts';
 export { branchBytes, type PreparedBranch } from './xa/stored-branch.ts';
 export { TOO_MANY_BRANCHES } from './two-phase-commit.ts';
 export { hasLossMark, hasQos2InFlight, LOSS_MARK } from './sessions/lost-subscriptions.ts';
+export { CLIENT_DROP_RULES, DROP_CHOICES, QUEUE_DROP_RULES, type DropRule } from './queues/drop-rules.ts';

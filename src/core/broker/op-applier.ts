@@ -13,6 +13,7 @@ import { OverflowForecast } from './overflow-forecast.ts';
 import { isAfter, isPartOfReplay } from './retained/retained-replays.ts';
 import type { RouteResult } from './router.ts';
 import type { Session } from './sessions/session.ts';
+import { SpaceLimits } from './space-limits.ts';
 import type { State } from './state.ts';
 import { Submissions } from './submissions.ts';
 import { TwoPhaseCommit } from './two-phase-commit.ts';
@@ -21,6 +22,7 @@ type SessionOp = Extract<
   Op,
   {
     type:
+      | 'configureSession'
       | 'endSession'
       | 'subscribe'
       | 'unsubscribe'
@@ -48,12 +50,14 @@ export class OpApplier {
   readonly #xa: TwoPhaseCommit;
   readonly queues: DeclaredQueues;
   readonly overflow: OverflowForecast;
+  readonly space: SpaceLimits;
   readonly submissions: Submissions;
 
   constructor(state: State) {
     this.#state = state;
     this.queues = new DeclaredQueues(state);
-    this.submissions = new Submissions(state, this.queues);
+    this.space = new SpaceLimits(state, this.queues);
+    this.submissions = new Submissions(state, this.queues, this.space);
     this.#xa = new TwoPhaseCommit(state, this.queues, this.submissions);
     this.overflow = new OverflowForecast(state, this.submissions);
   }
@@ -84,13 +88,16 @@ export class OpApplier {
         return this.#closeSession(op);
       case 'claimed':
         return this.#applyClaim(op.at, opId, isTakeover);
+      case 'publishWill':
       case 'fireWill': {
         const will = this.#state.wills.take(op.clientId);
         if (will === null) return ABSENT;
         const content = contentOf(will, op.at);
         const isTimed = this.queues.isRoutedToQueue(will.address);
         const message = new Message(opId, isTimed ? { ...content, arrivedAt: op.at } : content);
-        const routed = this.#state.router.routeSkippingFull(message);
+        const { router } = this.#state;
+        const routed =
+          op.type === 'fireWill' ? router.routeSkippingFull(message) : router.routeOverfilling(message, null);
         return this.#finishPublish(message, routed, op.clientId);
       }
       case 'dropWill':
@@ -144,6 +151,7 @@ export class OpApplier {
         const group = this.#state.groups.at(op.group);
         return group === null ? ABSENT : this.#changeGroup(group, op, opId);
       }
+      case 'configureSession':
       case 'endSession':
       case 'subscribe':
       case 'unsubscribe':
@@ -239,6 +247,12 @@ export class OpApplier {
 
   #changeSession(session: Session, op: SessionOp, opId: OpId): OpOutcome {
     switch (op.type) {
+      case 'configureSession':
+        if (session.declared !== null) return ABSENT;
+        session.bounds = op.queue;
+        this.#state.sessions.markChanged(session);
+        this.#state.groups.adoptBounds(session);
+        return APPLIED;
       case 'endSession':
         if (session.detachedAt !== op.detachedAt) return ABSENT;
         this.#endSession(session);

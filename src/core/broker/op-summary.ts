@@ -43,6 +43,7 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
       return transacted(op, broker);
     case 'xaResolve':
       return one('command', `${op.decision === 'commit' ? 'commit' : 'roll back'} the XA branch ${op.xid}`);
+    case 'publishWill':
     case 'fireWill':
       return one('message', `the will of client ${quotedName(op.clientId)}`);
     case 'settle':
@@ -70,6 +71,7 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'endIdleQueue':
       return one('command', `delete the unused ${queueName(op.queue, broker)}`);
     case 'openSession':
+    case 'configureSession':
     case 'closeSession':
     case 'endSession':
     case 'subscribe':

@@ -42,7 +42,7 @@ export class OverflowForecast {
   lowersLimits(op: Op): boolean {
     if (op.type === 'defineQueue' || op.type === 'declareQueue')
       return isAbove(boundedOf(this.#queueNamed(op.name)), op.settings.bounds);
-    if (op.type !== 'openSession' && op.type !== 'subscribe') return false;
+    if (op.type !== 'openSession' && op.type !== 'configureSession' && op.type !== 'subscribe') return false;
     const { sessions, groups } = this.#state;
     const session = sessions.get(op.clientId);
     if (session === null) return false;
@@ -83,6 +83,7 @@ export class OverflowForecast {
       const isFull = (): boolean => length > bounds.messages || bytes > bounds.bytes;
       if (!isFull()) continue;
       for (const queued of queue.since(firstToDrop(owner))) {
+        if (owner instanceof Group && owner.durable?.source.isLocked(queued.number) === true) continue;
         numbers.push(queued.number);
         length -= 1;
         bytes -= queuedBytes(queued);
@@ -121,6 +122,7 @@ export class OverflowForecast {
         );
       case 'send':
       case 'fireWill':
+      case 'publishWill':
         return Infinity;
       default:
         return null;
@@ -179,7 +181,8 @@ export class OverflowForecast {
     }
     if (op.type === 'receive' && sessions.get(op.clientId)?.qos2.received.has(op.packetId) !== false)
       return [];
-    const will = op.type === 'fireWill' ? wills.get(op.clientId)?.will : undefined;
+    const will =
+      op.type === 'fireWill' || op.type === 'publishWill' ? wills.get(op.clientId)?.will : undefined;
     const content =
       op.type === 'publish' || op.type === 'receive' ? op : will && { ...will, expiresAt: null };
     if (content === undefined) return [];

@@ -29,7 +29,7 @@ import type { QueueBounds } from './operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { ClientDrops } from './queues/client-drops.ts';
 import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
-import type { LocalQueues } from './queues/local-queues.ts';
+import { isTooFarBehind, type LocalQueues } from './queues/local-queues.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
 import { dropReason, isFullFor, makeSpace, type Limits, type PlannedSpace } from './queues/overflow.ts';
@@ -229,8 +229,8 @@ export class Router {
   }
 
   /** The sessions and groups that would get a message of this address now. */
-  recipientsOf(address: string): Recipients {
-    return this.#recipientsOf(address, null);
+  recipientsOf(address: string, from: string | null = null): Recipients {
+    return this.#recipientsOf(address, from);
   }
 
   /**
@@ -298,8 +298,8 @@ export class Router {
   }
 
   /**
-   * Routes a message whose publisher is gone and can't be told that a full queue refuses it. Subscribers with
-   * full queues don't get it, all others do.
+   * Routes the will of the operation `fireWill`. Subscribers with full queues that refuse messages don't get it, all
+   * others do.
    */
   routeSkippingFull(message: Message): RouteResult {
     const all = this.selectors.select(this.#recipientsOf(message.address, null), message, null);
@@ -313,11 +313,11 @@ export class Router {
   }
 
   /** Routes a message that was accepted earlier. A full queue that would refuse it takes it above its limits. */
-  routeOverfilling(message: Message, container: string): void {
+  routeOverfilling(message: Message, container: string | null): RouteResult {
     // Its selectors were within their limit, so other messages of the entry must not use up its budget.
     this.selectors.renew();
     const recipients = this.selectors.select(this.#recipientsOf(message.address, null), message, container);
-    this.fanOut(message, recipients, null, 'overfill');
+    return this.fanOut(message, recipients, null, 'overfill');
   }
 
   /**
@@ -345,6 +345,14 @@ export class Router {
     else this.#drops.count(declared.name, dropReason(bounds, message), count);
   }
 
+  /** Ends the queue of a session that is not durable, and has its client disconnected. */
+  overflow(session: Session): void {
+    this.#clientDrops.count('slow', session.queue.length, session.clientId);
+    session.queue.end();
+    session.hasOverflowed = true;
+    this.#ready.add(session);
+  }
+
   /** Gives the message to recipients that don't refuse it. */
   fanOut(
     message: Message,
@@ -364,8 +372,10 @@ export class Router {
     }
     for (const group of groups) group.route(message, null, limits);
     if (undecided !== undefined)
-      for (const { declared } of undecided)
-        this.#drops.count(declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
+      for (const group of undecided) {
+        this.#drops.count(group.declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
+        if (message.qos > 0) group.overflow();
+      }
     this.#steps += sessions.length + groups.length;
     this.#locals.trim();
     return sessions.length + groups.length === 0 ? 'unmatched' : 'matched';
@@ -425,7 +435,10 @@ export class Router {
     // The other server never gets a message without an op ID.
     if (declared !== null && message.opId === NO_OP_ID) return;
     const qos = declared?.settings.qos ?? lowerQos(granted, message.qos);
-    if (qos !== 0) {
+    if (qos !== 0 && !session.isDurable) {
+      if (isTooFarBehind(session.queue, session.bounds, message)) this.overflow(session);
+      if (!session.hasOverflowed) session.queue.add(message, { qos, isRetained, ids });
+    } else if (qos !== 0) {
       const overfills = limits === 'overfill' && mayRefuse(session, qos);
       if (!overfills && !this.#makeSpaceInSession(session, message)) return;
       session.queue.add(message, { qos, isRetained, ids });
@@ -454,7 +467,7 @@ export class Router {
 
 /**
  * Decides whether to refuse a message, using only state that both servers have. So a session that is not durable
- * drops its oldest message instead.
+ * overflows instead.
  */
 const refuses = (session: Session, message: Message, qos: Qos): boolean =>
   mayRefuse(session, qos) && isFullFor(session.queue, session.bounds, message);

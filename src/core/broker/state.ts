@@ -50,7 +50,7 @@ export function emptyState(
   // One tree of filters finds all recipients, sessions as well as groups.
   const tree = new FilterTree<Subscriber, Subscription | null>();
   const clientDrops = new ClientDrops();
-  const locals = new LocalQueues(localBytesMax, clientDrops);
+  const locals = new LocalQueues(localBytesMax);
   const drops = new DropCounter();
   const groups = new Groups({ checkpoints, ready, tree, locals, drops, clientDrops });
   groups.idIndexes.headers = headers;

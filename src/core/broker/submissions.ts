@@ -16,6 +16,7 @@ import type {
 import { PlannedSpace } from './queues/overflow.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import type { Recipients } from './route-cache.ts';
+import type { SpaceLimits } from './space-limits.ts';
 import type { State } from './state.ts';
 
 export type Rejection = Extract<SubmitOutcome, { type: 'rejected' }>;
@@ -40,8 +41,10 @@ export const MESSAGE_GONE: Rejection = { type: 'rejected', why: 'gone', address:
 export class Submissions {
   readonly #state: State;
   readonly #queues: DeclaredQueues;
+  readonly #space: SpaceLimits;
 
-  constructor(state: State, queues: DeclaredQueues) {
+  constructor(state: State, queues: DeclaredQueues, space: SpaceLimits) {
+    this.#space = space;
     this.#state = state;
     this.#queues = queues;
   }
@@ -80,6 +83,9 @@ export class Submissions {
    * and may make space. It plans the work only if a queue is near its limit.
    */
   whyFull(request: SpaceRequest, earlier: Iterable<Op>): Rejection | null {
+    for (const send of request.sends)
+      if (this.#space.refuses(send.content, request) && !this.#state.duplicateIds.has(request.sender, send))
+        return rejected('full', send.content);
     const tight = this.#tightQueuesOf(request.sends);
     if (tight.length === 0) return null;
     const space = new PlannedSpace();
@@ -106,11 +112,11 @@ export class Submissions {
     const { router } = this.#state;
     const space = new PlannedSpace();
     router.selectors.renew();
-    return ({ container }, content) => {
+    return (sender, content) => {
       const message = new Message(NO_OP_ID, content);
-      return (
-        this.#whyNever(message)?.why ?? (router.plan(message, container, space) === null ? 'full' : null)
-      );
+      const isFull = (): boolean =>
+        this.#space.refuses(content, { sender }) || router.plan(message, sender.container, space) === null;
+      return this.#whyNever(message)?.why ?? (isFull() ? 'full' : null);
     };
   }
 
@@ -212,7 +218,7 @@ export class Submissions {
   }
 }
 
-const rejected = (why: Rejection['why'], { address }: Message): Rejection => ({
+const rejected = (why: Rejection['why'], { address }: Pick<Message, 'address'>): Rejection => ({
   type: 'rejected',
   why,
   address,

@@ -38,7 +38,7 @@ export const mqttErrors = {
   LS_MQTT_ANSWER_SIZE: (bytes: number, max: number) =>
     `accepts packets of up to ${max} bytes, but the response has ${bytes}. Raise the client's maximum packet size`,
   LS_MQTT_REFUSED: () =>
-    'published a message, but the queue of a subscriber is full and mqtt.queueWhenFull is refuse, or a declared queue is full. The client was disconnected without an acknowledgement, so that it keeps the message. Make sure that the messages are read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax, or the limits of the declared queue',
+    'published a message, but a session, subscription, queue or forward that would get it is full. The client was disconnected without an acknowledgement, so that it keeps the message. `lockstep problems` shows what is full, and what helps',
   LS_MQTT_DENIED: () =>
     'published a message that the rules deny. The client was disconnected without an acknowledgement, so that it keeps the message. Allow the topic with `lockstep rule add`, or correct the client',
   LS_MQTT_NO_QUEUE: () =>

@@ -114,6 +114,8 @@ export type Frame = Readonly<
       sync?: SyncReport;
       /** The most state that the sender can hold in memory. No rule depends on it. */
       capacity?: StateCapacity;
+      /** The space that its disk has for the state and a copy of it. No rule depends on it. */
+      diskBytes?: number;
     }
   | { type: 'state'; report: StateReport }
   /** It is my turn to claim, but I can't or haven't in time, so it is yours. */

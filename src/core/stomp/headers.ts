@@ -138,7 +138,7 @@ export const HEADER_RULES: readonly HeaderRule[] = [
   ignored(
     SUBSCRIBE,
     'activemq.maximumPendingMessageLimit',
-    'A slow subscriber keeps up to mqtt.queueMessagesMax messages',
+    'A subscriber that falls too far behind is disconnected',
   ),
   refused(
     SEND,

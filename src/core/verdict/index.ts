@@ -96,3 +96,4 @@ export {
   upgradeRefusalText,
   type UpgradeReport,
 } from './upgrade-report.ts';
+export { BACKLOG_KINDS, BACKLOG_LIMITS, type BacklogReport } from './backlog-report.ts';

@@ -54,7 +54,7 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
     what: 'queues of clients without durable sessions',
     isBytes: true,
     holder: 'for the client',
-    atLimit: 'the longest queues drop their oldest messages',
+    atLimit: 'the clients with the longest queues are disconnected',
     todo: 'make these clients read faster',
     command: 'lockstep clients list',
   },

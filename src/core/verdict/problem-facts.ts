@@ -8,6 +8,7 @@ import {
   type MemoryReport,
 } from '../../base/index.ts';
 import { NEEDED_BY_CLIENTS, serves } from '../pair/index.ts';
+import { backlogFacts, type BacklogReport } from './backlog-report.ts';
 import { branchFacts, type BranchReport } from './branch-report.ts';
 import { forwardFindings, type ForwardReport } from './forward-report.ts';
 import { limitFacts, type LimitReport } from './limit-problem.ts';
@@ -72,6 +73,7 @@ export type ProblemStatus = ReportedStatus &
     moreQueues?: MoreQueues | undefined;
     dropAccounts?: Listed<DropAccount>;
     sessionQueues?: SessionQueuesReport | undefined;
+    backlogs?: Listed<BacklogReport>;
     upgrade?: UpgradeReport | undefined;
     services?: Listed<{
       name: string;
@@ -147,6 +149,7 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   if (active !== undefined) yield* messageFacts(active, active.pairTime ?? now);
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
   if (active !== undefined) yield* memoryFacts(active);
+  yield* backlogFacts(active?.backlogs);
   yield* sessionQueueFacts(active?.sessionQueues);
   yield* limitFacts(active?.limits);
   yield* branchFacts(active?.xaBranches, active?.pairTime ?? now);

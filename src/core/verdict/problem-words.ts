@@ -1,4 +1,5 @@
 /** Puts each fact that is a problem into words. */
+import { backlogWording } from './backlog-report.ts';
 import { branchWording } from './branch-report.ts';
 import { limitWording } from './limit-problem.ts';
 import { memoryWording } from './memory-problem.ts';
@@ -64,6 +65,9 @@ export function wordingOf(fact: ProblemFact): Wording {
       return upgradeWording(fact);
     case 'oldBranch':
       return branchWording(fact);
+    case 'backlogFull':
+    case 'backlogGrowing':
+      return backlogWording(fact);
     case 'sessionQueueLong':
     case 'sessionQueueFull':
       return sessionQueueWording(fact);

@@ -17,6 +17,7 @@ import type { LimitFact } from './limit-problem.ts';
 import type { ProfileFact } from './profile-report.ts';
 import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
 import type { LossFact } from './salvage-report.ts';
+import type { BacklogFact } from './backlog-report.ts';
 import type { SessionQueueFact } from './session-queues.ts';
 import type { UpgradeFact } from './upgrade-report.ts';
 
@@ -108,6 +109,7 @@ export type ProblemFact =
   | LimitFact
   | BranchFact
   | SessionQueueFact
+  | BacklogFact
   | UpgradeFact
   | Fact<'serviceNowhere', { name: string; why: string; since: number }>
   | Fact<'listenerMissing', { standby: ServerName; listener: string }>;

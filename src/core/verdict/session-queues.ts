@@ -22,7 +22,7 @@ export type QueueLevels = Readonly<Record<keyof QueueSize, readonly number[]>>;
 
 type Limits = Readonly<{ messages: number; bytes: number }>;
 
-const WAITING_USUAL = 10_000;
+const [WAITING_USUAL, BYTES_USUAL] = [10_000, 512 * 1024 ** 2] as const;
 const NAMED_MAX = 3;
 
 /** `ofTriggers`: returns the further levels that triggers ask for. */
@@ -31,7 +31,7 @@ export const sessionQueueLevels = (
   ofTriggers: (field: keyof QueueSize) => readonly number[],
 ): QueueLevels => ({
   waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...ofTriggers('waiting')],
-  bytes: [limits.bytes / 2, ...ofTriggers('bytes')],
+  bytes: [Math.min(BYTES_USUAL, limits.bytes / 2), ...ofTriggers('bytes')],
 });
 
 /** Returns how many levels the queue would pass if it were `times` as large. */

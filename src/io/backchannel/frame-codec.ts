@@ -189,6 +189,7 @@ const FRAMES: { readonly [T in Frame['type']]: Fields<Omit<Extract<Frame, { type
     reads: orAbsent(isUnsignedInteger),
     writeMs: orAbsent(isUnsignedInteger),
     sync: orAbsent(isSync),
+    diskBytes: orAbsent(isUnsignedInteger),
     capacity: orAbsent(shape<StateCapacity>({ bytes: isUnsignedInteger, heapBytes: isUnsignedInteger })),
   },
   state: { report: isReport },

@@ -64,6 +64,8 @@ export interface ConnectionContext {
    * when this changes.
    */
   isDiskFull(): boolean;
+  /** As `FormatsInUse.isCurrent`. */
+  readonly isCurrent: () => boolean;
   /** From now on, the connection delivers from this session. */
   attached(session: Session, connection: Connection): void;
   /** The client is connected, and has no session. */

@@ -59,6 +59,8 @@ export type ConnectionsDeps = Readonly<{
   options: ConnectionOptions;
   /** Absent: the state has no limit. */
   capacities?: Capacities;
+  /** As `FormatsInUse.isCurrent`. Absent: always. */
+  isCurrent?: () => boolean;
   /** `mqtt`, and `jms` for the listeners of all other protocols. */
   protocols: Readonly<Record<string, (context: ConnectionContext) => Protocol>>;
   /** Other components that run while this server is active. */
@@ -102,6 +104,7 @@ export class Connections {
   /** Those that are called after deliveries, which is several times for each entry. */
   readonly #deliveryPlugins: readonly BrokerPlugin[];
   readonly #table = new ConnectionTable();
+  readonly #isCurrent = (): boolean => this.#deps.isCurrent?.() ?? true;
   #clientsMax = 0;
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
@@ -337,7 +340,11 @@ export class Connections {
   /** See `end-sessions.ts`. */
   endSessions(clientIds: readonly string[], done: () => void): void {
     const registries = Array.from(this.#protocols.values(), ({ context }) => context.clients);
-    endSessions(clientIds, { registries, pairClock: this.#pairClock, propose: this.#pending.propose }, done);
+    endSessions(
+      clientIds,
+      { registries, pairClock: this.#pairClock, propose: this.#pending.propose, isCurrent: this.#isCurrent },
+      done,
+    );
   }
 
   /** Returns the clocks for the peer: see `pair-clock.ts`. */
@@ -475,6 +482,7 @@ export class Connections {
       isOverloaded: () => this.#backpressure.isOverloaded(),
       isDraining: () => this.#drain.isDraining,
       isDiskFull: () => this.#backpressure.isDiskFull(),
+      isCurrent: this.#isCurrent,
       attached: (session, connection) => {
         this.#table.bySession.set(session, connection);
         this.#countClients();

@@ -1,5 +1,6 @@
 /** The reasons for a disconnect, and what the client is told. */
 import { PROTOCOLS, type ProtocolName } from '../../base/index.ts';
+import { connectionErrors } from './errors.ts';
 
 /** `text`: for the log, where it follows the client's address. */
 export type ConnectionError = Readonly<{ code: string; text: string }>;
@@ -27,9 +28,15 @@ export type DisconnectReason = Readonly<
   | { type: 'accessRevoked'; error: ConnectionError }
   /** The client has sent nothing for this long. */
   | { type: 'silent'; ms: number }
-  /** The client has read nothing for too long. */
+  /** The client has read nothing for too long, or has fallen too far behind. */
   | { type: 'stalled'; error: ConnectionError }
 >;
+
+/** See `GroupMember.hasOverflowed`. */
+export const SLOW_CONSUMER: DisconnectReason = {
+  type: 'stalled',
+  error: { code: 'LS_SLOW_CONSUMER', text: connectionErrors.LS_SLOW_CONSUMER() },
+};
 
 /**
  * Returns why a client has left, for operators. `reason`: null if the client ended the connection itself, with a

@@ -1,12 +1,13 @@
 /** Ends sessions for an operator, with everything that is queued for them, and disconnects their clients. */
 import type { ClientRegistry } from './client-registry.ts';
 import type { ConnectionContext } from './connection-context.ts';
+import { willOperation } from './mqtt/wills-and-expiry.ts';
 
 /** Maximum number of sessions that are ended at the same time. The others follow. */
 const END_BATCH_MAX = 200;
 
 /** `registries`: the clients of each protocol. */
-export type EndSessionsDeps = Pick<ConnectionContext, 'pairClock' | 'propose'> &
+export type EndSessionsDeps = Pick<ConnectionContext, 'pairClock' | 'propose' | 'isCurrent'> &
   Readonly<{ registries: readonly ClientRegistry[] }>;
 
 /**
@@ -18,7 +19,7 @@ export function endSessions(clientIds: readonly string[], deps: EndSessionsDeps,
   const at = pairClock.now();
   for (const clientId of clientIds.slice(0, END_BATCH_MAX)) {
     for (const clients of registries) clients.get(clientId)?.close({ type: 'sessionEnded' });
-    propose({ type: 'fireWill', clientId, at }, null);
+    propose(willOperation(deps, clientId, at), null);
     propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
   }
   const others = clientIds.slice(END_BATCH_MAX);

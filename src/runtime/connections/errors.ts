@@ -5,8 +5,12 @@ import type { ClientDropCount, ClientDropReason } from '../../core/broker/index.
 /** The cause, and what to do. */
 const DROP_TEXTS: Readonly<Record<ClientDropReason, readonly [string, string]>> = {
   full: [
-    'oldest first, because the queues of their clients were full',
-    'Make sure that these clients connect and read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax. For clients without durable sessions, raise mqtt.localQueuesSizeMax',
+    'because the queues of their clients were full',
+    'Make sure that these clients connect and read, raise mqtt.queueMessagesMax and mqtt.queueSizeMax, or set mqtt.queueWhenFull to refuse',
+  ],
+  slow: [
+    'because subscribers without a durable session fell too far behind, and were disconnected',
+    'Use a durable session or subscription, or raise mqtt.localQueuesSizeMax',
   ],
   backlog: [
     'because subscribers with QoS 0 did not read fast enough',
@@ -44,8 +48,10 @@ export const connectionErrors = {
     `Two clients use the same client ID and repeatedly disconnect each other: ${who}, at ${previous} and at ${next}. Give each client its own ID`,
   LS_STALLED: (ms: number) =>
     `was disconnected, because it read nothing for ${ms} ms (mqtt.stallTimeout) while its backlog was full (mqtt.backlogSizeMax). Check the client and its network, or subscribe to fewer topics`,
+  LS_SLOW_CONSUMER: () =>
+    'was disconnected, because it fell too far behind for a subscription that is not durable (mqtt.localQueuesSizeMax, mqtt.queueMessagesMax, mqtt.queueSizeMax). Read faster, or use a durable session or subscription',
   LS_QUEUE_PRODUCER_WAITS: (clientId: string, queue: string | null, address: string) =>
-    `Producer ${visibleText(JSON.stringify(clientId))} is waiting for space in ${queue === null ? 'a queue that collects' : 'queue'} ${visibleText(JSON.stringify(queue ?? address))}. Consume its messages, or raise its limits`,
+    `Producer ${visibleText(JSON.stringify(clientId))} is waiting for space in ${queue === null ? 'a queue that collects' : 'queue'} ${visibleText(JSON.stringify(queue ?? address))}. \`lockstep problems\` shows what is full`,
   LS_MEMORY_FULL: (bytes: number, bytesMax: number) =>
     `The pair refuses what would add to its state in memory, which takes ${bytesText(bytes)} of ${bytesText(bytesMax)}. \`lockstep problems\` shows what holds the memory, and how to free it`,
   LS_QUEUE_FULL: clientDropsText,

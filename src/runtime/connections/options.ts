@@ -21,7 +21,7 @@ export const connectionOptions = {
   ),
   localQueuesSizeMax: size(
     256 * MIB,
-    'Maximum size of the messages queued in memory for all clients without durable sessions, including shared subscriptions that only such clients have. At the limit, the longest of these queues drops its oldest messages and a warning is logged. Messages for durable sessions are queued on disk.',
+    'Maximum size of the messages queued in memory for all clients without durable sessions, including shared subscriptions that only such clients have. At the limit, the clients with the longest queues are disconnected. Messages for durable sessions are queued on disk.',
     { min: 16 * MIB, max: 1024 * 1024 * MIB },
   ),
   stallTimeout: milliseconds(

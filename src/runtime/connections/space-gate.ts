@@ -11,7 +11,14 @@ import {
   type Log,
   type SlicedWork,
 } from '../../base/index.ts';
-import { queueAddress, type Broker, type Rejection, type SpaceRequest } from '../../core/broker/index.ts';
+import {
+  NO_SENDER,
+  queueAddress,
+  type Broker,
+  type MessageContent,
+  type Rejection,
+  type SpaceRequest,
+} from '../../core/broker/index.ts';
 import { kindOfAddress } from '../../core/translation/index.ts';
 import type { WaitingProducer } from '../../core/verdict/index.ts';
 import { connectionErrors } from './errors.ts';
@@ -75,6 +82,14 @@ export class SpaceGate {
   /** Returns null if the work may be proposed. Space that proposed acknowledgements will make counts as free. */
   whyFull(request: SpaceRequest): Rejection | null {
     return this.#deps.broker.submissions.whyFull(request, this.#deps.pending.removals);
+  }
+
+  /** The same for the operation `publish`. */
+  isFullFor(content: MessageContent, from: string | null = null): boolean {
+    return (
+      content.qos > 0 &&
+      this.whyFull({ sender: NO_SENDER, sends: [{ content, duplicateId: null }], from }) !== null
+    );
   }
 
   /**

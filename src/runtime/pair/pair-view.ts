@@ -123,6 +123,14 @@ export abstract class PairView {
     return this.state === 'ACTIVE' ? this.components.link.theirCapacity : null;
   }
 
+  /** What the connected peer reports about its disk; null if it reports nothing. */
+  get peerDisk(): Readonly<{ capacity: number; isInSync: boolean; isShort: boolean }> | null {
+    const capacity = this.components.link.theirDiskBytes;
+    if (capacity === null) return null;
+    const isShort = this.peerLacks?.some(({ need }) => need === 'room') ?? false;
+    return { capacity, isShort, isInSync: this.state === 'ACTIVE' || this.state === 'PASSIVE' };
+  }
+
   /** The release of the connected peer, with the formats of its store; null if there is none. */
   get peerRelease(): Release | null {
     return this.components.link.theirRelease;

@@ -60,6 +60,7 @@ export type PeerLinkDeps = Readonly<{
   writeMs: () => number;
   time: () => ClockReport;
   capacity?: StateCapacity | undefined;
+  diskBytes?: () => number | undefined;
   /** True if this server accepts clients. */
   takesClients: () => boolean;
   /** Number of connected clients, for display only. */
@@ -98,6 +99,7 @@ export class PeerLink {
   #theirSync: SyncReport | null = null;
   #theirWriteMs: number | null = null;
   #theirCapacity: StateCapacity | null = null;
+  #theirDiskBytes: number | null = null;
 
   constructor(deps: PeerLinkDeps, events: PeerLinkEvents) {
     this.#deps = deps;
@@ -158,6 +160,11 @@ export class PeerLink {
   /** The most state that the peer can hold; null as with `theirUnmetNeeds`. */
   get theirCapacity(): StateCapacity | null {
     return this.#theirCapacity;
+  }
+
+  /** See the frame `beat`; null as with `theirUnmetNeeds`. */
+  get theirDiskBytes(): number | null {
+    return this.#theirDiskBytes;
   }
 
   open(): Promise<void> {
@@ -237,7 +244,7 @@ export class PeerLink {
     this.#theirNeeds = null;
     this.#theyTakeClients = null;
     this.#theirSync = null;
-    this.#theirCapacity = null;
+    this.#theirCapacity = this.#theirDiskBytes = null;
     this.#timer?.();
     this.#timer = null;
     if (hadHellos) this.#events.lost(why);
@@ -300,6 +307,7 @@ export class PeerLink {
     this.#theirNeeds = needs;
     this.#theirSync = beat.sync ?? null;
     this.#theirCapacity = beat.capacity ?? null;
+    this.#theirDiskBytes = beat.diskBytes ?? null;
     this.#theirWriteMs = beat.writeMs ?? null;
     this.#theyTakeClients = takesClients;
     if (takesClients === true) this.#theirClients = beat.clients ?? null;
@@ -317,7 +325,7 @@ export class PeerLink {
   sendBeat(): void {
     if (!this.#isUp) return;
     const { channel, needs, takesClients, clients, uses, time, capacity } = this.#deps;
-    const sync = this.#deps.sync();
+    const [sync, diskBytes] = [this.#deps.sync(), this.#deps.diskBytes?.()];
     this.#beats.sent += 1;
     channel.send({
       type: 'beat',
@@ -333,6 +341,7 @@ export class PeerLink {
       ...(this.#deps.holdsUpgrade() && { holdsUpgrade: true }),
       ...(sync === null ? {} : { sync }),
       ...(capacity === undefined ? {} : { capacity }),
+      ...(diskBytes === undefined ? {} : { diskBytes }),
     });
   }
 

@@ -205,6 +205,7 @@ export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): 
       time: () => deps.clients.time(),
       holdsUpgrade: deps.holdsUpgrade,
       capacity: deps.capacity,
+      diskBytes: () => deps.replication.stateSpace?.capacity,
       takesClients: () => clientActivation.takesClients,
       clients: () => deps.clients.stats().clients,
       sync: () => deps.replication.leader?.syncReport ?? null,

@@ -31,7 +31,7 @@ import {
 } from '../../core/broker/index.ts';
 import type { SelectorUse } from '../../core/selector/index.ts';
 import {
-  boundsOf,
+  liveBoundsOf,
   type BrokerPlugin,
   type ConnectionContext,
   type DestinationOwner,
@@ -66,7 +66,7 @@ import { DELAYED_QUEUE, intoDelayedQueue } from './delayed-publisher.ts';
 import type { DropTotals } from './drop-totals.ts';
 import { DuplicateReporter, withCurrentId } from './duplicate-detection.ts';
 import { destinationRefusals as refusals } from './errors.ts';
-import type { AutoQueueOptions } from './options.ts';
+import type { AutoQueueOptions, DurableSubscriptionOptions } from './options.ts';
 import { QueueChanges } from './queue-changes.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { setSubscriberName, subscriberNameOf } from './subscriber-names.ts';
@@ -78,6 +78,7 @@ import { UnusedQueues } from './unused-queues.ts';
 export type DestinationManagerDeps = Readonly<{
   autoQueues: AutoQueueOptions;
   mqtt: MqttOptions;
+  durableSubscriptions: Pick<DurableSubscriptionOptions, 'deleteAfter'>;
   resolver: SettingsResolver;
   virtualTopicOf?: VirtualTopics | undefined;
   /** See `FormatsInUse.isCurrent`. */
@@ -372,7 +373,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   isFull(name: string): boolean {
-    const found = this.#queueOf(name);
+    const { groups, space } = this.#context.broker;
+    const [found, group] = [this.#queueOf(name), groups.queue(name)];
+    if (group !== null && space.isBlocked(group)) return true;
     if (found?.settings.bounds.whenFull !== 'refuse') return false;
     const { queue, settings } = found;
     if (queue.length >= settings.bounds.messages) return true;
@@ -430,8 +433,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       filter,
       selector: selectorOf(selector),
       noLocalFor: isNoLocal ? container : null,
-      // Only this server knows the queue, so it can't refuse.
-      bounds: { ...boundsOf(this.#deps.mqtt), whenFull: 'dropOldest' },
+      bounds: liveBoundsOf(this.#deps.mqtt),
     } as const;
     return (
       this.#context.broker.consumers.ofTopic(subscription, { ...options, isExclusive: sharedAs === null }) ??

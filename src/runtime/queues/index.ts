@@ -31,3 +31,6 @@ export { ForwardIntake } from './forward-intake.ts';
 export { createDeliveryTracker } from './delivery-tracker.ts';
 export { dropWarning, pauseWarning } from './drop-warnings.ts';
 export { DelayedPublisher } from './delayed-publisher.ts';
+export { DiskShares } from './disk-shares.ts';
+export { BacklogMonitor } from './backlog-monitor.ts';
+export { dropMessages, dropOldestMessages, removeMessages, type DropMessagesDeps } from './drop-messages.ts';

@@ -177,6 +177,11 @@ export const durableSubscriptionOptions = {
     'Handling of a new message when a durable subscription is full, unless `queueSettings` has one. refuse: the message is refused, and no subscriber gets it. dropOldest: its oldest messages are dropped.',
     SAME,
   ),
+  deleteAfter: seconds(
+    0,
+    'Time after which a durable subscription that no client uses is deleted, with its messages. 0: never.',
+    { min: 0, max: 3650 * 86_400, ...SAME },
+  ),
 } as const;
 
 export type DurableSubscriptionOptions = ValuesOf<typeof durableSubscriptionOptions>;

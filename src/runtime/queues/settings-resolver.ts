@@ -5,6 +5,7 @@
 import {
   mapQueueSettings,
   matchesPattern,
+  NO_LIMIT,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
   type QueueSettingKey,
@@ -34,11 +35,13 @@ import { ownSettingsText, type SomeSettings } from './stored-settings.ts';
 export type SettingsResolverDeps = Readonly<{
   autoQueues: Pick<AutoQueueOptions, 'limits'>;
   mqtt: Pick<MqttOptions, 'queueMessagesMax' | 'queueSizeMax'>;
-  durableSubscriptions?: DurableSubscriptionOptions;
+  durableSubscriptions?: Pick<DurableSubscriptionOptions, 'whenFull'>;
   patterns: () => QueuePatterns;
   hasQueue?: (name: string) => boolean;
   /** As `DeadLetterQueues.isNamed`. */
   isNamedForDeadLetters?: (name: string) => boolean;
+  /** As `FormatsInUse.isCurrent`. Absent: always. */
+  isCurrent?: () => boolean;
 }>;
 
 type Sections = Required<Pick<SettingsResolverDeps, 'autoQueues' | 'mqtt' | 'durableSubscriptions'>> &
@@ -70,15 +73,20 @@ export class SettingsResolver {
   /** Returns the queue with the settings that it must have. */
   resolve(queue: ClientQueue): ClientQueue {
     const { origin } = queue;
-    const { name, settings, terms } = withSettings(queue, this.#wanted(queue).values);
+    const { values } = this.#wanted(queue);
+    const { name, settings, terms } = withSettings(
+      queue,
+      storesLimits(queue, values) ? values : { ...values, ...NO_LIMITS },
+    );
+    const keepsPrepared = values.whenFull === 'dropOldest' && (this.#deps.isCurrent?.() ?? true);
     const ownSettings = isClientOrigin(origin) ? undefined : ownSettingsText(storedOwn(queue));
-    return { name, origin, settings, terms: { ...terms, ownSettings } };
+    return { name, origin, settings, terms: { ...terms, ownSettings, keepsPrepared } };
   }
 
   /** Returns the settings that the queue has now. */
   explain(queue: ClientQueue): Explained {
     const wanted = this.#wanted(queue);
-    const values = settingsOf(queue, wanted.values);
+    const values = presentSettings(queue, wanted.values);
     const sources = mapQueueSettings((key) =>
       values[key] === wanted.values[key] ? wanted.sources[key] : 'an earlier profile',
     );
@@ -91,7 +99,7 @@ export class SettingsResolver {
     if (patterns !== this.#policies.patterns) this.#policies = { patterns, byQueue: new WeakMap() };
     let policy = this.#policies.byQueue.get(queue);
     if (policy === undefined)
-      this.#policies.byQueue.set(queue, (policy = settingsOf(queue, this.#wanted(queue).values)));
+      this.#policies.byQueue.set(queue, (policy = presentSettings(queue, this.#wanted(queue).values)));
     return policy;
   }
 
@@ -115,12 +123,12 @@ export class SettingsResolver {
     };
   }
 
-  /** Dead letters have neither backoff nor direct delivery. */
+  /** Dead letters may use the disk. Those in `DLQ.<name>` have neither backoff nor direct delivery. */
   #defaultsOf({ name }: DeclaredQueue): QueueSettingValues {
-    if (!isDeadLetterQueue(name)) return QUEUE_DEFAULTS;
     const isNamed = this.#deps.isNamedForDeadLetters?.(name) === true;
-    const limits = isNamed ? QUEUE_DEFAULTS : settingsOf({ settings: DEAD_LETTER_SETTINGS });
-    return { ...limits, redeliveryDelay: 0, directDelivery: false };
+    if (!isDeadLetterQueue(name)) return isNamed ? { ...QUEUE_DEFAULTS, ...NO_LIMITS } : QUEUE_DEFAULTS;
+    const failuresMax = isNamed ? QUEUE_DEFAULTS.failuresMax : DEAD_LETTER_SETTINGS.failuresMax;
+    return { ...QUEUE_DEFAULTS, ...NO_LIMITS, failuresMax, redeliveryDelay: 0, directDelivery: false };
   }
 
   #ownLayer(queue: ClientQueue): Layer | undefined {
@@ -171,15 +179,30 @@ export class SettingsResolver {
     if (origin !== 'subscription' && origin !== 'temporary') return [];
     const { queueMessagesMax, queueSizeMax } = this.#deps.mqtt;
     const { whenFull = 'refuse' } = this.#deps.durableSubscriptions ?? {};
-    return [
-      {
-        source: 'durableSubscriptions.whenFull',
-        values: origin === 'temporary' ? {} : { whenFull },
-      },
+    const limits = [
       { source: 'mqtt.queueMessagesMax', values: { messagesMax: queueMessagesMax } },
       { source: 'mqtt.queueSizeMax', values: { sizeMax: queueSizeMax } },
     ];
+    // A temporary queue keeps the limits of an ordinary one, unless the operator has set these.
+    return origin === 'temporary'
+      ? limits.filter(
+          ({ values }) => values.messagesMax !== NO_LIMIT.messages && values.sizeMax !== NO_LIMIT.bytes,
+        )
+      : [{ source: 'durableSubscriptions.whenFull', values: { whenFull } }, ...limits];
   }
+}
+
+const NO_LIMITS = { messagesMax: NO_LIMIT.messages, sizeMax: NO_LIMIT.bytes } as const;
+
+/** Stored limits would make a queue drop the dead letters that it refuses: see `SpaceLimits`. */
+const storesLimits = ({ name }: DeclaredQueue, { whenFull }: QueueSettingValues): boolean =>
+  whenFull !== 'refuse' || !isDeadLetterQueue(name);
+
+function presentSettings(queue: DeclaredQueue, wanted: QueueSettingValues): QueueSettingValues {
+  const stored = settingsOf(queue, wanted);
+  return storesLimits(queue, stored) || stored.sizeMax < NO_LIMIT.bytes
+    ? stored
+    : { ...stored, messagesMax: wanted.messagesMax, sizeMax: wanted.sizeMax };
 }
 
 function storedOwn(queue: DeclaredQueue): SomeSettings {

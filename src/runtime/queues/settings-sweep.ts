@@ -34,6 +34,13 @@ export class SettingsSweep implements BrokerPlugin {
   }
 
   claimed(): void {
+    const { broker, clock, isDraining } = this.#context;
+    // Its first settings would let a burst of dead letters push out the earlier ones.
+    broker.queues.onFirstDeadLetter = (name) =>
+      clock.after(0, () => {
+        const queue = broker.queues.get(name);
+        if (queue !== null && this.#checked !== null && !isDraining()) this.#check(queue);
+      });
     void this.#start(false);
   }
 
@@ -47,6 +54,7 @@ export class SettingsSweep implements BrokerPlugin {
   }
 
   end(): void {
+    this.#context.broker.queues.onFirstDeadLetter = null;
     this.#cancelTimer?.();
     this.#checked = null;
     this.#answerCallers();

@@ -13,7 +13,10 @@ export type SomeSettings = Partial<QueueSettingValues>;
 /** Compares only what `withSettings` stores. `SettingsResolver.explain` has the other values too. */
 export function hasSameSettings(a: DeclaredQueue, b: DeclaredQueue): boolean {
   const [one, other] = [settingsOf(a), settingsOf(b)];
-  return QUEUE_SETTING_KEYS.every((key) => one[key] === other[key]);
+  return (
+    QUEUE_SETTING_KEYS.every((key) => one[key] === other[key]) &&
+    (a.terms?.keepsPrepared === true) === (b.terms?.keepsPrepared === true)
+  );
 }
 
 /** Returns the term `ownSettings`. The same settings always give the same text. */

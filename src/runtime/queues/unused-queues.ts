@@ -4,16 +4,11 @@
  * again. At `autoQueues.countMax`, the empty queue that has been unused for longest is evicted earlier.
  */
 import { ThrottledWarnings, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import {
-  deadLetterQueueOf,
-  isSameQueue,
-  NEVER_EXPIRES,
-  type DeclaredQueueView,
-} from '../../core/broker/index.ts';
-import type { ConnectionContext, MqttOptions } from '../connections/index.ts';
+import { deadLetterQueueOf, isSameQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import type { ConnectionContext } from '../connections/index.ts';
 import { automaticQueue, isClientOrigin } from './client-queues.ts';
 import { queueErrors } from './errors.ts';
-import type { AutoQueueOptions } from './options.ts';
+import type { AutoQueueOptions, DurableSubscriptionOptions } from './options.ts';
 import type { QueueChanges } from './queue-changes.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
@@ -32,7 +27,7 @@ export type UnusedQueuesDeps = Readonly<{
   changes: QueueChanges;
   resolver: SettingsResolver;
   autoQueues: AutoQueueOptions;
-  mqtt: Pick<MqttOptions, 'sessionExpiryMax'>;
+  durableSubscriptions: Pick<DurableSubscriptionOptions, 'deleteAfter'>;
   /** Returns true if a link or an XA branch keeps the queue. */
   isHeld: (name: string) => boolean;
   /** Deletes the queue with its messages and dead letters, and counts them. */
@@ -208,14 +203,14 @@ export class UnusedQueues {
   }
 
   #keptMs({ origin, terms }: DeclaredQueueView): number {
-    const { autoQueues, mqtt } = this.#deps;
+    const { autoQueues, durableSubscriptions } = this.#deps;
     if (origin === 'temporary') return RETURN_MS;
     // Its next use would create a paused queue again without the pause.
     if (origin === 'automatic')
       return autoQueues.deleteAfter === 0 || terms?.isPaused === true
         ? Infinity
         : autoQueues.deleteAfter * 1000;
-    return mqtt.sessionExpiryMax === NEVER_EXPIRES ? Infinity : mqtt.sessionExpiryMax * 1000;
+    return durableSubscriptions.deleteAfter === 0 ? Infinity : durableSubscriptions.deleteAfter * 1000;
   }
 
   /** Its dead-letter queue goes with it, unless a client uses that or the profile has set it up. */
@@ -233,7 +228,7 @@ export class UnusedQueues {
     const why =
       queue.origin === 'temporary'
         ? `its client did not come back within ${RETURN_MS / 1000} s`
-        : 'no client has used this subscription for mqtt.sessionExpiryMax';
+        : 'no client has used this subscription for durableSubscriptions.deleteAfter';
     if (messages > 0)
       this.#warnings.warn('LS_QUEUE_ABANDONED', queueErrors.LS_QUEUE_ABANDONED(queue.name, messages, why));
     this.#deps.abandon(queue.name);

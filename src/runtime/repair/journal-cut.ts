@@ -153,4 +153,4 @@ export class JournalCut {
 
 /** No operator can keep a will from being published again: even ending its session does that. */
 const failedWillOf = ({ operation, client }: FailedEntry): string | null =>
-  operation === 'fireWill' ? client : null;
+  operation === 'publishWill' || operation === 'fireWill' ? client : null;

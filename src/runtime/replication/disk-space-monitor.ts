@@ -99,6 +99,10 @@ export class DiskSpaceMonitor {
     return this.#isShort;
   }
 
+  get reserve(): number {
+    return this.#reserve;
+  }
+
   /** The result of the last check; null if the system does not report it. */
   get disk(): DiskSpace | null {
     return this.#disk;

@@ -299,6 +299,8 @@ export class Follower {
       keep = await this.#removeStore(keep);
       onRemoval(keep);
     }
+    // The older entries of a store that is only out of date are of no use any more.
+    if (keep === null && (await attempts.lackOfSpace(bytes)) !== null) await replica.trimJournal();
     const obstacle = await attempts.obstacleTo(bytes);
     if (obstacle !== null) return this.#fail(obstacle.why, obstacle);
     attempts.obstacle = null;

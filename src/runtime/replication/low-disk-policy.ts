@@ -5,7 +5,7 @@
  * too. Source: PROTOCOL.md §2 Shrink, Grow; core/pair/health.ts.
  */
 import type { Clock, Log } from '../../base/index.ts';
-import type { CheckResult } from '../../core/pair/index.ts';
+import { seq, type CheckResult } from '../../core/pair/index.ts';
 import { withTimeout, type DiskSpace } from '../../ports/index.ts';
 import { DiskSpaceMonitor, type DiskReserve } from './disk-space-monitor.ts';
 import type { Replica } from './replica.ts';
@@ -44,6 +44,8 @@ export type LowDiskPolicyDeps = Readonly<{
 }>;
 
 export class LowDiskPolicy {
+  /** The space that the state and a copy of it could take; null if the system does not report it. */
+  capacity: number | null = null;
   readonly #deps: LowDiskPolicyDeps;
   readonly #monitor: DiskSpaceMonitor;
   /**
@@ -98,11 +100,20 @@ export class LowDiskPolicy {
     return !this.#monitor.isShort && this.#deps.hooks.isPeerShort();
   }
 
+  /** The journal gives up its older entries when space is short, so they count as free. */
+  #measureCapacity(): void {
+    const { disk, reserve } = this.#monitor;
+    const { state, journal } = this.#deps.replica.store;
+    const own = state.usedBytes + journal.bytesAfter(seq(journal.firstSeq - 1));
+    this.capacity = disk && Math.max(0, Math.floor(disk.free + disk.reusable + own - reserve));
+  }
+
   #isHeldByPeer(): boolean {
     return this.#deps.needsPeer() && this.#deps.hooks.isPeerShort();
   }
 
   #onChecked(result: CheckResult): void {
+    this.#measureCapacity();
     const { hooks, onSpaceAvailable, onChecked } = this.#deps;
     hooks.onResult(result);
     if (!this.#monitor.isShort) onSpaceAvailable();

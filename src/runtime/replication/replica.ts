@@ -458,6 +458,13 @@ export class Replica {
     return seq(Math.min(durable, ...this.#pins.values()));
   }
 
+  /** Deletes the entries that the stored state has already. A damaged store keeps them. */
+  async trimJournal(): Promise<void> {
+    const { journal, state } = this.#store;
+    if (!this.integrity.isDamaged)
+      await this.#orNever(journal.trim(this.trimmable(state.appliedSeq), 'everything'));
+  }
+
   async close(): Promise<void> {
     await this.#appending;
     await this.#applying;

@@ -207,6 +207,13 @@ export class Replication {
     return this.#lowDisk?.disk ?? null;
   }
 
+  /** See `LowDiskPolicy.capacity`. `used`: the size of the state, with what is not stored yet. */
+  get stateSpace(): Readonly<{ capacity: number; used: number }> | null {
+    const capacity = this.#lowDisk?.capacity ?? null;
+    const used = this.replica.store.state.usedBytes + this.#checkpointer.unsavedBytes;
+    return capacity === null ? null : { capacity, used };
+  }
+
   /** First the proposers are answered (a publisher gets its acknowledgement), then subscribers are served. */
   applied(entry: Entry, outcomes: readonly OpOutcome[]): void {
     this.#claim()?.applied(entry, outcomes);

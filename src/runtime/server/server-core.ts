@@ -48,6 +48,8 @@ import {
   DelayedPublisher,
   DestinationManager,
   BacklogIndexer,
+  BacklogMonitor,
+  DiskShares,
   DispatchTimer,
   ForwardIntake,
   MessageAdmission,
@@ -171,11 +173,13 @@ export class ServerCore {
   readonly repair: StoreRepair;
   readonly resolver: SettingsResolver;
   readonly settingsSweep: SettingsSweep;
+  readonly shares: DiskShares;
+  readonly backlogs: BacklogMonitor;
   #queues: readonly DeclaredQueue[];
   #patterns: QueuePatterns;
   readonly #limits: Pick<ServerSettings, 'mqtt' | 'diskReserve'>;
   readonly #autoQueues: AutoQueueOptions;
-  readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'refuse' };
+  readonly #durableSubscriptions: DurableSubscriptionOptions = { whenFull: 'refuse', deleteAfter: 0 };
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
@@ -219,7 +223,10 @@ export class ServerCore {
           if (late.server !== null) events.committed?.(stamp);
           arbiter.committed(stamp);
         },
-        applied: () => late.server?.connections.applied(),
+        applied: () => {
+          late.server?.shares.update();
+          late.server?.connections.applied();
+        },
       },
       lowDisk: {
         bounds: diskReserve,
@@ -254,6 +261,13 @@ export class ServerCore {
     this.replication = replication;
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
+    const isCurrent = (): boolean => replication.formats.isCurrent;
+    const shares = (this.shares = new DiskShares({
+      ...{ me, broker },
+      metadata: this.metadata,
+      own: () => replication.stateSpace,
+      peer: () => this.pair.peerDisk,
+    }));
     this.#patterns = settings.queueSettings ?? {};
     const resolver = (this.resolver = new SettingsResolver({
       autoQueues,
@@ -262,6 +276,7 @@ export class ServerCore {
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
       isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+      isCurrent,
     }));
     const sweep = {
       resolver,
@@ -301,6 +316,7 @@ export class ServerCore {
       watches?: Watches;
       messages?: QueueMessages;
       jms?: JmsService;
+      backlogs?: BacklogMonitor;
     } = {};
     const jms = {
       protocols: jmsProtocols(settings),
@@ -326,6 +342,7 @@ export class ServerCore {
         metadata,
         declarations,
         drops,
+        shares,
         ensureQueue: (name) => this.destinations.ensureQueue(name),
         intake: jms.intake(),
         amqp: settings.amqp,
@@ -345,6 +362,7 @@ export class ServerCore {
       random,
       log,
       options: settings.mqtt,
+      isCurrent,
       capacities: { own: settings.capacity, ofStandby: () => this.pair.standbyCapacity },
       protocols: {
         mqtt: mqttProtocol({ options: settings.mqtt, memory, pair, queueRefusal, ...settings.clients }),
@@ -368,7 +386,8 @@ export class ServerCore {
               autoQueues,
               mqtt: settings.mqtt,
               resolver,
-              isCurrent: () => this.replication.formats.isCurrent,
+              isCurrent,
+              durableSubscriptions: this.#durableSubscriptions,
               drops,
               metadata: this.metadata,
               virtualTopicOf: settings.virtualTopicOf,
@@ -389,6 +408,11 @@ export class ServerCore {
           ),
         (context) => (late.intake = new ForwardIntake(context, this.metadata)),
         (context) => new BacklogIndexer(context),
+        (context) =>
+          (late.backlogs = new BacklogMonitor(
+            { shares, diskSize: () => replication.disk?.total ?? 0 },
+            context,
+          )),
         (context) => new DispatchTimer(context),
         (context) => (late.publisher = new OperatorPublisher(context, admission)),
         (context) => (late.watches = new Watches(context)),
@@ -400,6 +424,7 @@ export class ServerCore {
       ],
     });
     this.settingsSweep = required(late.sweep, 'the sweep of settings');
+    this.backlogs = required(late.backlogs, 'the monitor of backlogs');
     this.amqp = required(late.jms, 'the JMS layer');
     this.drops = required(late.drops, 'the totals of dropped messages');
     this.destinations = required(late.destinations, 'the destinations');
@@ -431,6 +456,11 @@ export class ServerCore {
       rpc: ports.rpc,
       options: settings.storeCheck,
     });
+    if (!isCurrent())
+      replication.formats.whenCurrent(() => {
+        this.connections.optionsChanged();
+        void this.settingsSweep.changed();
+      });
   }
 
   /** Replaces `queues` and `queueSettings` of the settings. Resolves when they apply, or if this server is not active. */
@@ -453,9 +483,9 @@ export class ServerCore {
 
   /** The same for `durableSubscriptions`. */
   setDurableSubscriptions(options: DurableSubscriptionOptions): void {
-    if (options.whenFull === this.#durableSubscriptions.whenFull) return;
+    const hasChanged = options.whenFull !== this.#durableSubscriptions.whenFull;
     Object.assign(this.#durableSubscriptions, options);
-    void this.settingsSweep.changed();
+    if (hasChanged) void this.settingsSweep.changed();
   }
 
   /**
@@ -466,7 +496,7 @@ export class ServerCore {
     const { mqtt, diskReserve } = this.#limits;
     Object.assign(mqtt, options);
     Object.assign(diskReserve, { inFlightBytesMax: Math.max(diskReserve.inFlightBytesMax, inFlightBytes) });
-    this.turns.start(this.broker.setLocalBytesMax(options.localQueuesSizeMax));
+    this.broker.setLocalBytesMax(options.localQueuesSizeMax);
     this.connections.optionsChanged();
     void this.settingsSweep.changed();
   }

@@ -58,7 +58,7 @@ export function queueFactsIn({ broker, drops }: QueueReportDeps) {
     const burstAt =
       isShared && found.terms?.redelivery === undefined ? broker.queues.bursts.lastAt(found.queue) : null;
     return {
-      fill: found === null ? 0 : fillOf(found.queue, found.settings.bounds),
+      fill: found === null ? 0 : fillOf(found.queue, broker.space.boundsOf(found)),
       drops: drops.of(name),
       deadLetterDrops: drops.of(deadLetterQueueOf(name)),
       ...(burstAt !== null && broker.queues.get(deadLetterQueueOf(name))?.queue.length ? { burstAt } : {}),

@@ -1,5 +1,5 @@
 /** Returns the status of this server and what it knows about the pair. */
-import { MEMORY_LEVELS } from '../../base/index.ts';
+import { SERVERS, MEMORY_LEVELS } from '../../base/index.ts';
 import { hostname } from 'node:os';
 import * as z from 'zod';
 import {
@@ -16,7 +16,7 @@ import type { ServerContext } from '../context.ts';
 import { firstToExpire } from '../monitoring/certificate-monitor.ts';
 import { salvageReportSchema } from '../monitoring/salvage-monitor.ts';
 import { WORST_QUEUES_MAX, type ListedQueues } from '../monitoring/worst-queues.ts';
-import { costOfStop } from '../../core/verdict/index.ts';
+import { BACKLOG_KINDS, BACKLOG_LIMITS, costOfStop } from '../../core/verdict/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { branchReport } from './transactions.ts';
 import { allQueueReports, declaredQueueSchema } from './declared-queues.ts';
@@ -236,6 +236,20 @@ export const statusEndpoint = endpoint({
         'The drops of all temporary queues, the messages that have ended with their durable subscription, and those that were too much work for the selectors of subscriptions that are not durable.',
       ),
     upgrade: upgradeSchema.optional().describe('What an unfinished upgrade waits for.'),
+    backlogs: listOf(
+      z.object({
+        kind: z.enum(BACKLOG_KINDS),
+        name: z.string().describe('The name of the queue, or the client ID of the session.'),
+        messages: z.number(),
+        bytes: z.number(),
+        limit: z.enum(BACKLOG_LIMITS).describe('Its nearest limit: its share of the disk, or a fixed one.'),
+        server: z.enum(SERVERS).describe('The server with the smaller disk.'),
+        isFull: z.boolean(),
+        leftMs: z.number().nullable().describe('Time until it is full; null unless it is growing.'),
+      }),
+    )
+      .optional()
+      .describe('Up to five durable queues that refuse messages, or will do so soon.'),
     sessionQueues: z
       .object({
         count: z.number(),
@@ -435,6 +449,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(queues.length === 0 ? {} : { queues }),
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
+    ...(server.backlogs.reports.length === 0 ? {} : { backlogs: server.backlogs.reports }),
     ...(sessionQueues && { sessionQueues }),
     ...(upgrade && { upgrade }),
     memory: server.memory(),

@@ -222,7 +222,7 @@ function remediesFor(
     abandoned:
       origin === 'temporary'
         ? 'Use a named queue for replies that must wait longer'
-        : 'Raise mqtt.sessionExpiryMax',
+        : 'Raise durableSubscriptions.deleteAfter',
   };
   return DROP_REASONS.flatMap((reason) =>
     reason === 'purged' || drops[reason] === 0 ? [] : (remedies[reason] ?? DROP_ADVICE[reason]),

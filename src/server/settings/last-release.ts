@@ -21,7 +21,11 @@ export const NEW_DEFAULTS = [
   'access.anonymous',
   'access.jmsxUserId',
   'admin.previews',
+  'mqtt.queueMessagesMax',
+  'mqtt.queueSizeMax',
+  'mqtt.queueWhenFull',
 ];
+const NEW_FORWARD_DEFAULTS = ['sizeMax', 'full'];
 const NEW_QUEUE_DEFAULTS = ['redeliveryDelay', 'directDelivery'];
 
 /** The last release refuses a profile with this value. */
@@ -37,6 +41,10 @@ export function isComparable(key: ProfileKey, snapshot: ProfileSnapshot, level: 
   if (NEW_DEFAULTS.includes(key.key))
     return isWritten(...key.path) && !isNewValue(key.key, valueAt(snapshot.profile, key.path));
   if (leavesOf(snapshot, key).some(({ path }) => path.at(-1) === 'passwordWithoutTls')) return false;
+  if (key.key === 'forwards')
+    return !Object.keys(snapshot.profile.forwards).some((name) =>
+      NEW_FORWARD_DEFAULTS.some((limit) => isWritten('forwards', name, 'limits', limit)),
+    );
   const hasNoLevel = level === digestOf(key, [{ path: [LEVEL_KEY], value: 0 }]);
   if (key.key === 'queueSettings')
     return hasNoLevel || NEW_QUEUE_DEFAULTS.every((name) => isWritten('queueSettings', '*', name));

@@ -83,15 +83,19 @@ function importBroker(context: ImportContext): void {
       'so that moved messages keep their JMSXUserID, add the user of lockstep move to access.jmsxUserIdTrusted',
     );
   const offlineMs = broker.number('offlineDurableSubscriberTimeout') ?? -1;
-  if (offlineMs > 0)
-    context.set('mqtt', {
-      sessionExpiryMax: Math.min(profileOptions.mqtt.sessionExpiryMax.max, Math.ceil(offlineMs / 1_000)),
-    });
+  if (offlineMs > 0) {
+    const seconds = Math.min(
+      profileOptions.durableSubscriptions.deleteAfter.max,
+      Math.ceil(offlineMs / 1_000),
+    );
+    context.set('mqtt', { sessionExpiryMax: seconds });
+    context.set('durableSubscriptions', { deleteAfter: seconds });
+  }
   broker.note(
     offlineMs > 0 ? 'loss' : 'translated',
     'offlineDurableSubscriberTimeout',
     offlineMs > 0
-      ? 'a subscriber that stays away longer loses its subscription with its messages (mqtt.sessionExpiryMax)'
+      ? 'a subscriber that stays away longer loses its subscription with its messages (durableSubscriptions.deleteAfter, mqtt.sessionExpiryMax)'
       : 'durable subscriptions stay until they are deleted',
   );
   if (broker.flag('schedulerSupport') === true)

@@ -18,6 +18,8 @@ export const PROBLEM_PAGES: Readonly<Record<Problem['area'], string> & Partial<R
   noAnswer: 'emergency',
   missingMessages: 'emergency#messages-that-were-set-aside',
   diskFull: 'recovery#full-disks',
+  backlogFull: 'recovery#a-backlog-is-full',
+  backlogGrowing: 'recovery#a-backlog-is-full',
   sessionQueueLong: 'daily#find-and-disconnect-clients',
   sessionQueueFull: 'daily#find-and-disconnect-clients',
   slowLine: 'recovery#the-line-between-the-servers',

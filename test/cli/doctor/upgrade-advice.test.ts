@@ -20,18 +20,21 @@ ${lines}`,
 }
 
 const AMQP = 'listeners: { amqp: { enabled: true } }\n';
-const OF_JMS = ['store.whenSlow', 'durableSubscriptions.whenFull', 'access.jmsxUserId'];
+const OF_ALL = ['store.whenSlow', 'mqtt.queueWhenFull', 'access.jmsxUserId'];
 
 test.each([
-  ['', ['store.whenSlow', 'access.jmsxUserId', 'Rename']],
-  ['queues: { orders: {} }', ['store.whenSlow', 'access.jmsxUserId', 'admin.previews', 'redeliveryDelay']],
-  [AMQP, [...OF_JMS, 'admin.previews', 'redeliveryDelay', 'directDelivery']],
+  ['', [...OF_ALL, 'Rename']],
+  ['queues: { orders: {} }', [...OF_ALL, 'admin.previews', 'redeliveryDelay']],
+  [AMQP, [...OF_ALL, 'admin.previews', 'redeliveryDelay', 'directDelivery']],
   [
     `${AMQP}admin: { previews: show }\nqueueSettings: { "*": { redeliveryDelay: 0, directDelivery: false } }`,
-    OF_JMS,
+    OF_ALL,
   ],
-  [`${AMQP}compatibilityLevel: 1`, []],
-  ['compatibilityLevel: 1\nlisteners: { stomp: { enabled: auto } }', ['true', 'Rename']],
+  [`${AMQP}compatibilityLevel: 1`, ['mqtt.queueWhenFull']],
+  [
+    'compatibilityLevel: 1\nlisteners: { stomp: { enabled: auto } }',
+    ['mqtt.queueWhenFull', 'true', 'Rename'],
+  ],
 ])('a pair with %j is told about %j', async (lines, tasks) => {
   expect(await tasksWith(lines)).toEqual(tasks);
 });

@@ -2,8 +2,7 @@
 import { runToCompletion } from '../../../src/base/turns.ts';
 import { expect, test } from 'vitest';
 import { Broker, PAGING, plainSubscription, type Session } from '../../../src/core/broker/index.ts';
-import { ClientDrops } from '../../../src/core/broker/queues/client-drops.ts';
-import { LocalQueue, LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
+import { LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { Message } from '../../../src/core/broker/operations/message.ts';
 import { contentOf, Committer, publish, queueOf, capacityFor } from '../../support/memory/broker-harness.ts';
 
@@ -19,59 +18,41 @@ function subscribed(broker: Broker, clientId: string, filter: string): Session {
   return session;
 }
 
-test('what waits for all of them together is bounded: the longest lets its oldest go, the others lose nothing', () => {
+test('at the common limit, the longest queue overflows and gets nothing more, and the others lose nothing', () => {
   const committer = new Committer(new Broker(PAGING, 100 * KIB));
   const slow = subscribed(committer.broker, 'slow', 'busy');
   const other = subscribed(committer.broker, 'other', 'quiet');
   committer.commit(publish('quiet', 'precious'));
   for (let n = 0; n < 1_000; n += 1) committer.commit(publish('busy', `${n}`.padEnd(KIB)));
-  expect(slow.queue.bytes).toBeLessThan(100 * KIB);
-  expect(slow.queue.bytes).toBeGreaterThan(30 * KIB);
-  expect(queueOf(slow).at(-1)).toContain('999:999');
-  expect(queueOf(other)).toEqual(['0:precious']);
-  expect(committer.broker.droppedMessages).toBe(1_000 - slow.queue.length);
+  expect([slow.hasOverflowed, slow.queue.length]).toEqual([true, 0]);
+  expect([other.hasOverflowed, queueOf(other)]).toEqual([false, ['0:precious']]);
+  expect(committer.broker.clientDrops.of('slow')).toEqual({ messages: 72, lastClient: 'slow' });
+});
+
+test('a lower limit applies with the next message', () => {
+  const committer = new Committer();
+  const session = subscribed(committer.broker, 'c', 'x');
+  committer.commit(publish('x', 'm'.repeat(KIB)));
+  committer.broker.setLocalBytesMax(100);
+  committer.commit(publish('other', 'm'));
+  expect(session.hasOverflowed).toBe(false);
+  committer.commit(publish('x', 'm'));
+  expect(session.hasOverflowed).toBe(true);
 });
 
 test('a message that waits for many is in memory once, and counts so', () => {
-  const drops = new ClientDrops();
-  const all = new LocalQueues(1_000 * KIB, drops);
+  const all = new LocalQueues(1_000 * KIB);
   const queues = Array.from({ length: 100 }, () => {
-    const queue = all.create((number) => void queue.remove(number));
+    const queue = all.create(() => queue.end());
     return queue;
   });
   const one = message(64 * KIB);
   for (const queue of queues) queue.add(one, marks);
   expect(all.bytes).toBeLessThan(64 * KIB + 100 * 200);
   all.trim();
-  expect(drops.total()).toBe(0);
+  expect(all.totals.messages).toBe(100);
   for (const queue of queues) queue.remove(0);
   expect(all.bytes).toBe(0);
-});
-
-test('what waits for very many is let go by looking at each of them a few times, and at no more of it than has to go', () => {
-  let looks = 0;
-  class Watched extends LocalQueue {
-    override get bytes(): number {
-      looks += 1;
-      return super.bytes;
-    }
-  }
-  const all = new LocalQueues(1_600 * KIB, new ClientDrops());
-  const queues = Array.from({ length: 500 }, () => {
-    const queue: LocalQueue = new Watched(all, (number) => void queue.remove(number));
-    return queue;
-  });
-  for (let n = 0; all.bytes <= 1_600 * KIB; n += 1) {
-    const one = message(20 * KIB);
-    for (const queue of queues) queue.add(one, marks);
-  }
-  const before = queues.map(({ length }) => length);
-  all.trim();
-  expect(all.bytes).toBeLessThanOrEqual(1_600 * KIB);
-  expect(looks).toBeLessThan(20 * queues.length);
-  // A message stays in memory until it is removed from its last queue. So all queues lose the same messages,
-  // not half of each.
-  for (const [n, { length }] of queues.entries()) expect(length).toBeGreaterThan(0.8 * (before[n] ?? 0));
 });
 
 test('what is settled, and what waited for a client that goes, counts no more', () => {
@@ -85,13 +66,13 @@ test('what is settled, and what waited for a client that goes, counts no more', 
   expect(committer.broker.droppedMessages).toBe(0);
 });
 
-test('a group that only such clients have is bounded with them, and the messages that it drops are gone', () => {
+test('a group that only such clients have is bounded with them, and its members overflow', () => {
   const committer = new Committer(new Broker(PAGING, 100 * KIB));
   const session = committer.broker.openLocal('member', capacityFor(1_000_000));
   committer.broker.subscribeLocal(session, [{ ...plainSubscription('x', 1), group: 'g' }]);
   for (let n = 0; n < 500; n += 1) committer.commit(publish('x', 'm'.repeat(KIB)));
   expect(committer.broker.stats().queuedMessages).toBeLessThan(100);
-  expect(committer.broker.droppedMessages).toBeGreaterThan(400);
+  expect(session.hasOverflowed).toBe(true);
 });
 
 test('what is retained and comes to who subscribes is bounded with the rest, though nobody publishes anything', () => {

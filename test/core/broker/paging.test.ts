@@ -404,8 +404,8 @@ test('what a group had for its last durable member stays stored, and is read pag
   }
   // A page has three messages, and three are given out at a time.
   expect(store.takeReads(PAGE)).toBeLessThanOrEqual(30 / 3 + 1);
-  committer.commit(...published(20, 300));
-  // The active server keeps new messages in memory, up to the size of the members' queues.
+  committer.commit(...published(10, 300));
+  // The active server keeps new messages in memory.
   expect(broker.stats().queuedMessages).toBe(300 - 30 + 10);
 });
 

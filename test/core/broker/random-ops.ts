@@ -108,6 +108,7 @@ const TERMS: Fields<QueueTerms> = {
   isPaused: flag,
   ownSettings: optional(fc.constant('{"failuresMax":2}')),
   isSelectorRevised: flag,
+  keepsPrepared: flag,
   deadLetterQueue: optional(fc.constantFrom('f', 'dead.*')),
 };
 const definition = {
@@ -125,6 +126,11 @@ const submission = {
   ),
 };
 const xid = fc.constantFrom('1:0a:01', '1:0b:');
+const sessionBounds = fc.record({
+  messages: fc.constantFrom(2, 5, 1000),
+  bytes: fc.constantFrom(5, 1e9),
+  whenFull: fc.constantFrom('dropOldest', 'refuse'),
+});
 const queued = { queue: place, numbers };
 const why = fc.constantFrom('', 'too long');
 /** An empty map of AMQP. */
@@ -145,11 +151,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
       user,
       isClean: fc.integer({ min: 0, max: 4 }).map((n) => n === 0),
       expirySeconds: seconds,
-      queue: fc.record({
-        messages: fc.constantFrom(2, 5, 1000),
-        bytes: fc.constantFrom(5, 1e9),
-        whenFull: fc.constantFrom('dropOldest', 'refuse'),
-      }),
+      queue: sessionBounds,
       will,
     },
   ],
@@ -181,6 +183,8 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
   bring: [2, { group: place, ...content }],
   endShared: [1, { group: place }],
   fireWill: [1, { clientId, at }],
+  publishWill: [1, { clientId, at }],
+  configureSession: [1, { clientId, queue: sessionBounds }],
   dropWill: [1, { clientId }],
   access: [3, { change: accessOp }],
   adopt: [1, { change: accessOp }],

@@ -150,13 +150,13 @@ test('an operation for a session that is not there changes nothing', () => {
 test('a session that is not durable gets what is committed and leaves no trace', () => {
   const committer = new Committer();
   const before = committer.broker.digest();
-  const session = committer.broker.openLocal('e', capacityFor(2));
+  const session = committer.broker.openLocal('e', capacityFor(3));
   committer.broker.subscribeLocal(session, [plainSubscription('#', 1)]);
   committer.commit(publish('x', 'm0'), publish('x', 'm1'), publish('x', 'm2'));
-  expect(queueOf(session)).toEqual(['1:m1', '2:m2']);
+  expect(queueOf(session)).toEqual(['0:m0', '1:m1', '2:m2']);
   expect(committer.broker.takeReady()).toEqual([session]);
   committer.broker.settleLocal(session, 1);
-  expect(queueOf(session)).toEqual(['2:m2']);
+  expect(queueOf(session)).toEqual(['0:m0', '2:m2']);
   expect(committer.broker.digest()).toBe(before);
   expect(committer.broker.changes()).toEqual([]);
   committer.broker.detach(session);

@@ -3,9 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { TopicTree } from '../../../src/core/broker/topics/topic-tree.ts';
-import { plainSubscription } from '../../../src/core/broker/operations/subscription.ts';
 import {
-  capacityFor,
   Committer,
   contentOf,
   open,
@@ -44,19 +42,6 @@ test('the oldest of many retained messages are found with pauses', () => {
   for (; step.done !== true; step = search.next()) pauses += 1;
   expect(step.value).toEqual(topics.slice(0, 50));
   expect(pauses).toBeGreaterThan(10);
-});
-
-test('a lower limit for the queues in memory is reached in steps', () => {
-  const committer = new Committer();
-  const { broker } = committer;
-  const session = broker.openLocal('c', capacityFor(10_000));
-  broker.subscribeLocal(session, [plainSubscription('x', 1)]);
-  committer.commit(...Array.from({ length: 1_000 }, () => publish('x', 'm')));
-  const lowering = broker.setLocalBytesMax(4_100);
-  committer.commit(publish('x', 'm'));
-  for (let before = 1_000; lowering.next().done !== true; before = session.queue.length)
-    expect(before - session.queue.length).toBeLessThan(200);
-  expect(session.queue.length).toBeLessThanOrEqual(10);
 });
 
 test('a transaction for many queues gives each of them all messages, once and in order', () => {

@@ -32,7 +32,7 @@ const resolve = (xid: string, decision: 'commit' | 'rollback', more: object = {}
   ...more,
 });
 
-function withOrders(bounds: object = {}) {
+function withOrders(bounds: object = {}, terms: object = {}) {
   const store = new MemoryStore();
   const committer = new Committer();
   const { name, settings } = plainQueue('orders');
@@ -41,6 +41,7 @@ function withOrders(bounds: object = {}) {
     type: 'defineQueue',
     origin: 'operator',
     name,
+    terms,
     settings: { ...settings, bounds: { ...settings.bounds, ...bounds } },
   });
   committer.commit(publish('$queue/orders', 'a'), publish('$queue/orders', 'b'));
@@ -75,6 +76,18 @@ test('a lock outlasts a restart, and no second branch gets the message', () => {
     ['available', 'available'],
     'completed',
   ]);
+});
+
+test('dropOldest passes over locked messages, even above its limit, and a rollback returns them', () => {
+  const { broker, outcomes, texts, restarted } = withOrders(
+    { messages: 2, whenFull: 'dropOldest' },
+    { keepsPrepared: true },
+  );
+  outcomes(prepare('x', [], [0]), publish('$queue/orders', 'c'));
+  expect(texts('orders')).toEqual(['a', 'c']);
+  outcomes(prepare('y', [], [2]), publish('$queue/orders', 'd'), publish('$queue/orders', 'e'));
+  outcomes(resolve('x', 'rollback'));
+  expect([texts('orders'), restarted().digest()]).toEqual([['a', 'c', 'e'], broker.digest()]);
 });
 
 test('a commit works although its message was dropped or purged', () => {

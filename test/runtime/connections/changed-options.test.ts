@@ -41,7 +41,7 @@ test('a connected client keeps the limits that it was told, and the next connect
   expect(answers).toEqual([['disconnect 0x95'], ['disconnect 0x9b'], ['disconnect 0x9a']]);
 });
 
-test('a session keeps its stored limits until its client connects again', async () => {
+test('new limits apply to all sessions at once, and a shorter expiry to those of absent clients', async () => {
   const server = await serving();
   const stored = (clientId: string): unknown => {
     const session = server.broker.sessionOf(clientId);
@@ -50,13 +50,13 @@ test('a session keeps its stored limits until its client connects again', async 
   server.connected('here', { isDurable: true });
   server.connected('away', { isDurable: true }).dropConnection();
   await settled(server);
-  server.change({ queueMessagesMax: 2, sessionExpiryMax: 60 });
-  await server.clock.run(120_000);
   await settled(server);
-  const before = [1_000_000, 0xffff_ffff];
-  expect([stored('here'), stored('away')]).toEqual([before, before]);
-  server.connected('away', { isDurable: true });
-  expect(stored('away')).toEqual([2, 60]);
+  server.change({ queueMessagesMax: 2, sessionExpiryMax: 60 });
+  await settled(server);
+  expect([stored('here'), stored('away')]).toEqual([
+    [2, 0xffff_ffff],
+    [2, 60],
+  ]);
 });
 
 test('limits that no client is told apply to connections from before any number of changes', async () => {

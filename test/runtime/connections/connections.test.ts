@@ -172,7 +172,7 @@ test('after a takeover the will of a client that does not come back is published
   await server.clock.run(14_999);
   expect(server.proposals.ops).toEqual([]);
   await server.clock.run(1);
-  expect(server.proposals.ops).toEqual(['fireWill']);
+  expect(server.proposals.ops).toEqual(['publishWill']);
   server.proposals.commit();
   expect(watcher.packets()).toEqual(['wills=gone q1 #1']);
 });
@@ -310,7 +310,7 @@ test('a will of a client lost during a drain is not proposed, and is published a
   expect(server.proposals.ops).toEqual([]);
   server.connections.undrain();
   await server.clock.run(3_000);
-  expect(server.proposals.ops).toEqual(['fireWill']);
+  expect(server.proposals.ops).toEqual(['publishWill']);
 });
 
 // Found by fuzzing: the end of the old connection was committed after the new CONNECT, and ended the new
@@ -403,7 +403,7 @@ test('publishers are held back while the disk does not keep up with what is comm
 });
 
 test('a full queue is warned of, once a minute, with how many messages went', async () => {
-  const server = await serving({ queueMessagesMax: 2 });
+  const server = await serving({ queueMessagesMax: 2, queueWhenFull: 'dropOldest' });
   subscribed(server, 'r', '#').dropConnection();
   await turn();
   const writer = server.connected('w');

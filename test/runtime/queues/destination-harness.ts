@@ -141,6 +141,7 @@ type Settings = Readonly<{
   queueSettings?: QueuePatterns;
   autoQueues?: Partial<AutoQueueOptions>;
   mqtt?: Partial<MqttOptions>;
+  deleteSubscriptionsAfter?: number;
   paging?: PagingSizes;
 }>;
 
@@ -305,6 +306,7 @@ export class DestinationServer {
               mqtt,
               resolver,
               isCurrent: () => true,
+              durableSubscriptions: { deleteAfter: this.#settings.deleteSubscriptionsAfter ?? 0 },
               drops: this.drops,
               metadata: metadataOf(context),
             },

@@ -230,8 +230,18 @@ describe('durable subscriptions', () => {
     expect([results, server.destinations.findSubscription(NAME)?.filter]).toEqual([[null, 'inUse'], 'a']);
   });
 
-  test('follow the limits and the expiry of MQTT sessions', async () => {
-    const server = await DestinationServer.start({ mqtt: { queueMessagesMax: 2, sessionExpiryMax: 100 } });
+  test('outlast the expiry of MQTT sessions', async () => {
+    const server = await DestinationServer.start({ mqtt: { sessionExpiryMax: 100 } });
+    server.handle(subscribing(server)).release();
+    await server.run(300_000);
+    expect(server.names).toEqual([QUEUE]);
+  });
+
+  test('follow the limits of MQTT sessions, and their own expiry', async () => {
+    const server = await DestinationServer.start({
+      mqtt: { queueMessagesMax: 2 },
+      deleteSubscriptionsAfter: 100,
+    });
     const handle = server.handle(subscribing(server));
     server.commit(...numbered(3).map((text) => publish('t/1', text, { qos: 0 })));
     await server.run(200_000);

@@ -18,7 +18,7 @@ test('a client gets no more messages at a time than mqtt.inFlightMax, and queues
   await consumer.subscribe('#');
   const publisher = await pair.client('publisher').connect();
   for (let n = 0; n < 10; n += 1) await publisher.hasAck(publisher.publish(`${n}`.repeat(1_000)), 1_000);
-  expect(await pair.until(() => pair.codes.includes('primary: LS_QUEUE_FULL'), 5_000)).toBe(true);
+  expect(await pair.until(() => pair.codes.includes('primary: LS_SLOW_CONSUMER'), 5_000)).toBe(true);
   expect(consumer.payloads).toHaveLength(1);
 });
 

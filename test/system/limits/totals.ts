@@ -192,8 +192,8 @@ const CREATED_BY_CLIENTS: Row = {
 };
 
 export const limitedForwards = ({ service }: Destinations): object => ({
-  few: { from: 'few', to: service.address, limits: BOUNDS.few },
-  small: { from: 'small', to: service.address, limits: BOUNDS.small },
+  few: { from: 'few', to: service.address, limits: { ...BOUNDS.few, full: 'dropOldest' } },
+  small: { from: 'small', to: service.address, limits: { ...BOUNDS.small, full: 'dropOldest' } },
 });
 
 const forwardRow = (name: string, key: string, bytes: number): Row => ({

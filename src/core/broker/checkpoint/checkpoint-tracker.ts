@@ -40,6 +40,7 @@ export class CheckpointTracker {
   readonly orphanedPages: OrphanedPages;
   /** Counts the messages in all queues that both servers keep. */
   readonly totals = new QueueTotals();
+  nonEmptyQueues = 0;
   /** Counts the parts of the state that stay in memory. */
   readonly stateBytes = new StateBytes();
   #changes: KeyChange[] = [];

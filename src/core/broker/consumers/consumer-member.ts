@@ -40,6 +40,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   readonly onReady: () => void;
   consumer: Consumer | null;
   isReady = false;
+  hasOverflowed = false;
   readonly #options: ConsumerOptions;
   readonly #membership: Membership;
   #untakenBytes = 0;
@@ -62,6 +63,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       obeysPrefetchMax: options.obeysPrefetchMax === true,
       takesDirect: options.mode === 'acknowledge' ? options.takesDirect : undefined,
       hasCapacity: () =>
+        !this.hasOverflowed &&
         this.#untaken() < options.credit() &&
         this.#untakenBytes < UNTAKEN_BYTES_MAX &&
         options.untaken?.isFull() !== true,

@@ -83,6 +83,8 @@ export interface QueueConsumer {
    * for it. Until then it waits only for the search of its selector and for the removal of presettled messages.
    */
   readonly isDrained: boolean;
+  /** See `GroupMember`. `onReady` is called when it becomes true. */
+  readonly hasOverflowed: boolean;
   /** Roughly the number of messages that wait for it; 0 for a browser. */
   readonly undelivered: number;
   /** `UnackedDelivery.order` of the message that it has had longest; Infinity if it has none. */

@@ -21,7 +21,7 @@ import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
 import type { FailedMessage } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import { deliveryOf } from '../operations/delivery.ts';
+import { deliveryOf, type QueuedQos } from '../operations/delivery.ts';
 import { Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
@@ -32,7 +32,7 @@ import { Dispatcher, type DispatcherContext, type DispatchableGroup } from '../q
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { IdIndexes } from '../queues/id-index.ts';
 import { hasFailedTooOften } from '../queues/failure-reports.ts';
-import type { LocalQueues } from '../queues/local-queues.ts';
+import { isTooFarBehind, type LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace, type Limits } from '../queues/overflow.ts';
 import type { PolicySource, QueuePolicy } from '../queues/queue-policy.ts';
 import { DispatchQueue } from '../queues/dispatch-queue.ts';
@@ -266,24 +266,45 @@ export class Group implements DispatchableGroup {
     if (message.opId === NO_OP_ID && this.#local.queue.next - this.#compactThrough >= VIEWS_MAX)
       this.compact();
     const durable = this.#acceptingQueue();
-    const source = durable?.source ?? this.#local;
-    const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
-    if (limits === 'overfill' && durable !== null && bounds.whenFull === 'refuse') {
-      durable.add(message, qos, annotations);
-      return this.dispatcher.onMessageAdded();
-    }
-    // A will or a message with QoS 0 has no publisher that could be told of a refusal.
-    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(source.queue, bounds, message))
+    if (durable !== null) this.#addDurable(durable, message, qos, annotations, limits);
+    else if (isTooFarBehind(this.#local.queue, required(this.#localBounds, 'local bounds'), message))
+      this.overflow();
+    else this.#local.add(message, qos);
+    this.dispatcher.onMessageAdded();
+  }
+
+  #addDurable(
+    durable: DurableGroup,
+    message: Message,
+    qos: QueuedQos,
+    annotations: Uint8Array | null,
+    limits: Limits,
+  ): void {
+    const { declared, source, queue, bounds } = durable;
+    if (limits === 'overfill' && bounds.whenFull === 'refuse') return durable.add(message, qos, annotations);
+    // A message with QoS 0 has no publisher that could be told of a refusal.
+    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(queue, bounds, message))
       return this.countDropped(message, 1);
-    const target = { queue: source.queue, bounds, from: 0 };
-    const { hasSpace, dropped } = makeSpace(message, target, (number) =>
+    const locks = source.locked > 0 && declared?.terms?.keepsPrepared === true ? source : undefined;
+    const { hasSpace, dropped } = makeSpace(message, { queue, bounds, from: 0, locks }, (number) =>
       // A member that only waits for the removal gets the message. Otherwise it would get none while the queue overflows.
       this.dispatcher.settled(source.unackedOf(number), source.remove(number)),
     );
     if (dropped > 0) this.countDropped(message, dropped);
-    if (hasSpace && durable !== null) durable.add(message, qos, annotations);
-    else if (hasSpace) source.add(message, qos);
-    this.dispatcher.onMessageAdded();
+    if (hasSpace) durable.add(message, qos, annotations);
+  }
+
+  /** Empties the local queue, and has its readers disconnected. Does nothing if the durable queue will get its messages. */
+  overflow(): void {
+    if (this.#acceptingQueue() !== null) return;
+    const source = this.#local;
+    this.#context.clientDrops.count('slow', source.queue.length);
+    for (const { number } of source.queue.since(0)) discard(source, number);
+    for (const [member, { qos }] of this.#members) {
+      if (qos === 0 && !this.#isForConsumers) continue;
+      member.hasOverflowed = true;
+      this.#context.ready(member);
+    }
   }
 
   /** See `Dispatcher.deliverDirect`. */
@@ -429,11 +450,10 @@ export class Group implements DispatchableGroup {
   }
 
   #emptyLocal(): DispatchQueue<UnackedDelivery> {
-    const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(
-      this.#context.locals.create((number) => discard(source, number)),
+    return new DispatchQueue(
+      this.#context.locals.create(() => this.overflow()),
       this.#isForConsumers,
     );
-    return source;
   }
 
   #count(session: GroupMember, subscription: Subscription | undefined, by: 1 | -1): void {
@@ -489,7 +509,7 @@ export class Group implements DispatchableGroup {
   }
 }
 
-/** Drops a message from a full queue, even if a member has it. */
+/** Removes a message, even if a member has it. */
 function discard(source: DispatchQueue<UnackedDelivery>, number: number): void {
   source.unackedOf(number)?.endPending();
   source.remove(number);

@@ -9,7 +9,7 @@ import { userProperty, withUserProperties } from './user-properties.ts';
 
 export { deadLetterQueueOf, isDeadLetterQueue, sourceQueueOf } from '../../../base/index.ts';
 
-/** The limits of a queue for dead letters. Its oldest messages are dropped, because nobody may be reading it. */
+/** A queue for dead letters begins with these settings, which are part of the journal's format. The active server replaces them at once. */
 export const DEAD_LETTER_SETTINGS: QueueSettings = {
   readers: 'clients',
   filters: [],

@@ -48,7 +48,9 @@
  *    52 xaPrepare    see xa-op.ts
  *    53 xaResolve    see xa-op.ts
  *    54 xaForget     xid
- *    55 rememberSend sender, u64 at, address, text; since journal format 8
+ *    55 rememberSend sender, u64 at, address, text; since journal format 8, like 56 and 57
+ *    56 publishWill  as 6
+ *    57 configureSession clientId, u8 1: refuse when full, u32 messages, u64 bytes
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -126,6 +128,8 @@ const KINDS = {
   xaResolve: 53,
   xaForget: 54,
   rememberSend: 55,
+  publishWill: 56,
+  configureSession: 57,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -261,6 +265,11 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       writeList(writer, op.addresses, (address) => writer.text(address));
       writer.u64(op.at);
       return;
+    case 'configureSession':
+      writer.text(op.clientId).u8(op.queue.whenFull === 'refuse' ? 1 : 0);
+      writer.u32(op.queue.messages).u64(op.queue.bytes);
+      return;
+    case 'publishWill':
     case 'fireWill':
       writer.text(op.clientId).u64(op.at);
       return;
@@ -431,6 +440,17 @@ function decodeOp(reader: ByteReader): Op {
       const [why, isFinal] = [reader.text(), reader.u8() === 1];
       return { type: 'fail', name, numbers, why, isFinal, at: reader.u64() };
     }
+    case KINDS.configureSession: {
+      const clientId = reader.text();
+      const whenFull = reader.u8() === 1 ? 'refuse' : 'dropOldest';
+      return {
+        type: 'configureSession',
+        clientId,
+        queue: { messages: reader.u32(), bytes: reader.u64(), whenFull },
+      };
+    }
+    case KINDS.publishWill:
+      return { type: 'publishWill', clientId: reader.text(), at: reader.u64() };
     case KINDS.fireWill:
       return { type: 'fireWill', clientId: reader.text(), at: reader.u64() };
     case KINDS.dropWill:

@@ -62,6 +62,8 @@ export type Op = Readonly<
    * still has one. `expirySeconds`: sent with the DISCONNECT; null: unchanged, 0: the session ends.
    */
   | { type: 'closeSession'; clientId: string; at: number; expirySeconds: number | null }
+  /** Gives a durable session and its shared subscriptions other limits. It removes no message. */
+  | { type: 'configureSession'; clientId: string; queue: QueueBounds }
   /** A server has become active, and every client that was connected has been disconnected since `at`. */
   | { type: 'claimed'; at: number }
   /** The session has expired. Has no effect if its client has connected since `detachedAt`. */
@@ -130,7 +132,9 @@ export type Op = Readonly<
   | { type: 'endShared'; group: OpId }
   /** Deletes the retained messages of these addresses that have expired by `at`. */
   | { type: 'dropRetained'; addresses: readonly string[]; at: number }
-  /** `at`: start of the message's own expiry time. */
+  /** `at`: start of the message's own expiry time. A full queue that refuses messages takes it above its limits. */
+  | { type: 'publishWill'; clientId: string; at: number }
+  /** The same, but such a queue misses it. Only an upgrading pair proposes it. */
   | { type: 'fireWill'; clientId: string; at: number }
   | { type: 'dropWill'; clientId: string }
   /** Changes users or rules. */
@@ -214,7 +218,11 @@ export type Op = Readonly<
 >;
 
 /** The operations that the last release does not know. Only a current pair proposes them. Source: PROTOCOL.md §2 Formats. */
-export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set(['rememberSend']);
+export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([
+  'rememberSend',
+  'publishWill',
+  'configureSession',
+]);
 
 /** The result of applying an operation, returned to its proposer. */
 export type OpOutcome = Readonly<

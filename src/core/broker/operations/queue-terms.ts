@@ -114,6 +114,8 @@ const TERMS = {
   isSelectorRevised: term(13, flag),
   /** The setting of this name, unless it has its default. Since format 7. */
   deadLetterQueue: term(14, text, 'setting', 'adopted'),
+  /** `dropOldest` passes over the messages that prepared XA branches have locked. Since format 8. */
+  keepsPrepared: term(15, flag, 'setting', 'adopted'),
 };
 
 export type QueueTerms = {

@@ -3,15 +3,16 @@
  * client or shared subscription that misses it. The counts are not part of the replicated state.
  */
 
-/**
- *     full      the queue had reached its limit, or all queues in memory had
- *     backlog   it had QoS 0, and the client was not reading fast enough
- *     tooLarge  it is larger than the client accepts
- *     expired   the expiry that its publisher set has passed
- *     failed    the consumer has rejected it or failed too often, and there are no dead letters
- *     ended     its durable session has ended, or the last one of its shared subscription
- */
-export const CLIENT_DROP_REASONS = ['full', 'backlog', 'tooLarge', 'expired', 'failed', 'ended'] as const;
+/** `drop-rules.ts` explains them. */
+export const CLIENT_DROP_REASONS = [
+  'full',
+  'slow',
+  'backlog',
+  'tooLarge',
+  'expired',
+  'failed',
+  'ended',
+] as const;
 export type ClientDropReason = (typeof CLIENT_DROP_REASONS)[number];
 
 /** `lastClient`: null if the last message was not for one known client. */

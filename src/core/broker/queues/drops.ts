@@ -2,17 +2,7 @@
  * Counts the messages that declared queues have dropped, by reason. The counts are not part of the replicated state.
  */
 
-/**
- *     full       the queue had reached its limit
- *     tooLarge   the message alone is larger than that limit
- *     expired    the expiry that its publisher set has passed
- *     age        it has waited for longer than `limits.ageMax` of its forward
- *     disk       the disk of a server was nearly full
- *     purged     an operator has deleted it
- *     abandoned  its subscription or temporary queue has ended, because the client did not come back
- *     deleted    a client or an operator has deleted or replaced its subscription or temporary queue
- *     selectors  the selectors of its topic's subscribers would have taken too long: see selector-budget.ts
- */
+/** `drop-rules.ts` explains them. */
 export const DROP_REASONS = [
   'full',
   'tooLarge',

@@ -80,6 +80,7 @@ export class DurableQueue implements MessageQueue {
     this.#bytes = stored?.bytes ?? 0;
     this.#wasStored = stored !== null;
     checkpoints.totals.add(this.#length, this.#bytes);
+    if (this.#length > 0) checkpoints.nonEmptyQueues += 1;
     if (stored === null) this.#markDirty();
   }
 
@@ -114,7 +115,10 @@ export class DurableQueue implements MessageQueue {
     page.add(paged);
     this.#markChanged(page);
     this.#next += 1;
-    if (this.#length === 0) this.expiresFrom = Infinity;
+    if (this.#length === 0) {
+      this.expiresFrom = Infinity;
+      this.#checkpoints.nonEmptyQueues += 1;
+    }
     if (message.expiresAt !== null) {
       this.expiringThrough = this.#next;
       this.expiresFrom = Math.min(this.expiresFrom, message.expiresAt);
@@ -247,7 +251,9 @@ export class DurableQueue implements MessageQueue {
   }
 
   #subtract(messages: number, bytes: number): void {
+    if (this.#length > 0) this.#checkpoints.nonEmptyQueues -= 1;
     this.#length -= messages;
+    if (this.#length > 0) this.#checkpoints.nonEmptyQueues += 1;
     this.#bytes -= bytes;
     this.#checkpoints.totals.subtract(messages, bytes);
   }

@@ -1,13 +1,13 @@
 /**
- * The queues of sessions and groups that are not durable. They exist only in the active server's memory, so
- * they share one limit. At the limit, the longest queue drops its oldest messages. So a client that reads
- * nothing does not harm the others.
+ * The queues of sessions and groups that are not durable. They exist only in the active server's memory, so they share one
+ * limit. At the limit, the longest queues overflow: they end, and their subscribers are disconnected. So a client that reads
+ * nothing does not harm the others, and no open connection misses a message.
  */
-import type { ClientDrops } from './client-drops.ts';
-import type { SlicedWork } from '../../../base/index.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
-import { MemoryQueue } from './queue.ts';
+import type { QueueBounds } from '../operations/queue-bounds.ts';
+import { isFullFor } from './overflow.ts';
+import { MemoryQueue, type MessageQueue } from './queue.ts';
 import { QueueTotals } from '../checkpoint/queue-totals.ts';
 
 /**
@@ -17,26 +17,19 @@ import { QueueTotals } from '../checkpoint/queue-totals.ts';
 const MESSAGE_BYTES = 300;
 const SLOT_BYTES = 100;
 
-/**
- * Trimming reduces the total to this part of the limit, and in each round the longest queues to this part of
- * the longest.
- */
+/** Trimming reduces the total to this part of the limit, because it sorts all queues. */
 const KEPT_PART = 15 / 16;
-/** Trimming goes no further below the limit than this, because it can't pause. */
-const TRIMMED_BYTES_MAX = 1024 * 1024;
 
 export class LocalQueues {
-  /** Above `#wantedMax` while that is being lowered. */
-  #bytesMax: number;
-  #wantedMax: number;
+  /** A lower limit applies from the next message on. */
+  bytesMax: number;
   readonly totals = new QueueTotals();
   readonly #nonEmpty = new Set<LocalQueue>();
   #bytes = 0;
-  readonly #drops: ClientDrops;
+  #hasGrown = false;
 
-  constructor(bytesMax: number, drops: ClientDrops) {
-    this.#drops = drops;
-    this.#bytesMax = this.#wantedMax = bytesMax;
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
   }
 
   /** Approximate memory used. */
@@ -44,9 +37,9 @@ export class LocalQueues {
     return this.#bytes;
   }
 
-  /** `discard`: removes a message that is in the queue. */
-  create(discard: (number: number) => void): LocalQueue {
-    return new LocalQueue(this, discard);
+  /** `overflow`: empties the queue and has its subscribers disconnected, unless a durable queue will get its messages. */
+  create(overflow: () => void): LocalQueue {
+    return new LocalQueue(this, overflow);
   }
 
   added(queue: LocalQueue, message: Message): void {
@@ -56,6 +49,7 @@ export class LocalQueues {
     // A message is in memory once, however many queues it is in.
     if (message.localRefs === 0) this.#bytes += MESSAGE_BYTES + message.bytes;
     message.localRefs += 1;
+    this.#hasGrown = true;
   }
 
   removed(queue: LocalQueue, message: Message): void {
@@ -66,64 +60,26 @@ export class LocalQueues {
     if (message.localRefs === 0) this.#bytes -= MESSAGE_BYTES + message.bytes;
   }
 
-  /** Changes the limit. If the queues are above it, the result lowers it step by step. */
-  setLimit(bytesMax: number): SlicedWork<void> {
-    this.#wantedMax = bytesMax;
-    this.#bytesMax = Math.max(bytesMax, this.#bytes);
-    return this.#lowerLimit();
-  }
-
-  /** Drops messages until the queues fit the limit. */
+  /** Call this after a message was routed. Lets the longest queues overflow until the others fit the limit. */
   trim(): void {
-    // Each round cuts all queues to a part of the longest. Finding the longest before each drop would be slow
-    // if there are many.
-    while (this.#bytes > this.#bytesMax && this.#nonEmpty.size > 0) {
-      const level = this.#longest() * KEPT_PART;
-      for (const queue of this.#nonEmpty) {
-        this.#cut(queue, level);
-        if (this.#bytes <= this.#keptBytes) return;
-      }
+    const isOver = this.#hasGrown && this.#bytes > this.bytesMax;
+    this.#hasGrown = false;
+    if (!isOver) return;
+    for (const queue of [...this.#nonEmpty].sort((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (this.#bytes <= this.bytesMax * KEPT_PART) return;
+      queue.overflow();
     }
-  }
-
-  *#lowerLimit(): SlicedWork<void> {
-    while (this.#bytesMax > this.#wantedMax) {
-      this.#bytesMax = Math.max(this.#wantedMax, Math.min(this.#keptBytes, this.#bytes));
-      this.trim();
-      yield;
-    }
-  }
-
-  get #keptBytes(): number {
-    return Math.max(this.#bytesMax * KEPT_PART, this.#bytesMax - TRIMMED_BYTES_MAX);
-  }
-
-  /** Drops the queue's oldest messages until the queue is down to `level` or the total is low enough. */
-  #cut(queue: LocalQueue, level: number): void {
-    while (sizeOf(queue) > level && this.#bytes > this.#keptBytes) {
-      const oldest = queue.from(0);
-      if (oldest === null) return;
-      queue.discard(oldest.number);
-      this.#drops.count('full', 1);
-    }
-  }
-
-  /** Size of the longest queue. */
-  #longest(): number {
-    let longest = 0;
-    for (const queue of this.#nonEmpty) longest = Math.max(longest, sizeOf(queue));
-    return longest;
   }
 }
 
 export class LocalQueue extends MemoryQueue {
-  readonly discard: (number: number) => void;
+  readonly overflow: () => void;
   readonly #all: LocalQueues;
 
-  constructor(all: LocalQueues, discard: (number: number) => void) {
+  constructor(all: LocalQueues, overflow: () => void) {
     super();
     this.#all = all;
-    this.discard = discard;
+    this.overflow = overflow;
   }
 
   override add(message: Message, flags: DeliveryFlags): QueuedMessage {
@@ -144,5 +100,9 @@ export class LocalQueue extends MemoryQueue {
     for (const { message } of messages) this.#all.removed(this, message);
   }
 }
+
+/** A subscriber that has read everything is not behind, however large the next message is. */
+export const isTooFarBehind = (queue: MessageQueue, bounds: QueueBounds, message: Message): boolean =>
+  queue.length > 0 && isFullFor(queue, bounds, message);
 
 const sizeOf = ({ bytes, length }: LocalQueue): number => bytes + length * SLOT_BYTES;

@@ -6,6 +6,13 @@ import type { MessageQueue } from './queue.ts';
 
 type Size = Pick<MessageQueue, 'length' | 'bytes' | 'onFull'>;
 
+type Target = Readonly<{
+  queue: MessageQueue;
+  bounds: QueueBounds;
+  from: number;
+  locks?: Readonly<{ isLocked(number: number): boolean }> | undefined;
+}>;
+
 /** `overfill`: a queue that refuses messages when it is full takes this one anyway. */
 export type Limits = 'keep' | 'overfill';
 
@@ -22,19 +29,23 @@ export const dropReason = (bounds: QueueBounds, message: Message): DropReason =>
 
 /**
  * Makes space in a full queue by dropping its oldest messages, which `discard` removes. A client that reconnects needs
- * the newest ones, and the publisher is not at fault. Messages numbered below `from` stay. `hasSpace`: the new message
- * may be added. `dropped`: number of dropped messages, including the new one if there is no other way.
+ * the newest ones, and the publisher is not at fault. Messages numbered below `from` stay. So do locked ones, even if the
+ * queue then exceeds its limits. `hasSpace`: the new message may be added.
+ * `dropped`: number of dropped messages, including the new one if there is no other way.
  */
 export function makeSpace(
   message: Message,
-  { queue, bounds, from }: Readonly<{ queue: MessageQueue; bounds: QueueBounds; from: number }>,
+  { queue, bounds, from, locks }: Target,
   discard: (number: number) => void,
 ): Readonly<{ hasSpace: boolean; dropped: number }> {
   if (message.bytes > bounds.bytes) return NO_SPACE;
   if (bounds.whenFull === 'dropNewest' && isFullFor(queue, bounds, message)) return NO_SPACE;
-  let dropped = 0;
+  let [dropped, next] = [0, from];
   while (isFullFor(queue, bounds, message)) {
-    const oldest = queue.from(from);
+    let oldest = queue.from(next);
+    while (oldest !== null && locks?.isLocked(oldest.number) === true)
+      oldest = queue.from((next = oldest.number + 1));
+    if (oldest === null && next > from) break;
     dropped += 1;
     if (oldest === null) return { hasSpace: false, dropped };
     discard(oldest.number);

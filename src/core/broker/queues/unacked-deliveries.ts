@@ -36,6 +36,8 @@ export interface GroupMember {
   readonly isAttached: boolean;
   /** True if it is on the list of members with something new (see ready-members.ts). */
   isReady: boolean;
+  /** True if a local queue that it reads has overflowed. It gets nothing more, and its connection must end. */
+  hasOverflowed: boolean;
   /** Its own messages, which are in no group's queue. */
   readonly queue: Readonly<{ add(message: Message, flags: DeliveryFlags): unknown }>;
   /** Its own messages with QoS 0, kept for a client that reads slowly. */

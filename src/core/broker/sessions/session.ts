@@ -49,6 +49,7 @@ export class Session implements GroupMember {
   isAttached = false;
   /** True if the session is on the list of members with something new. */
   isReady = false;
+  hasOverflowed = false;
   #transient: TransientDelivery[] = [];
   /**
    * QoS 0 messages that wait for a client that reads slowly, oldest first: retained messages for a new

@@ -10,9 +10,9 @@ import {
   size,
   text,
   type ValuesOf,
+  NO_LIMIT,
 } from '../../../base/index.ts';
 
-const GIB = 1024 ** 3;
 const DAY_MS = 86_400_000;
 const optional = { isEmptyAllowed: true };
 
@@ -85,18 +85,19 @@ const forwardOption = {
   rateMax: count(0, 'Maximum number of messages per second. 0: no limit.', { min: 0, max: 1_000_000 }),
   limits: {
     messagesMax: count(0, 'Maximum number of queued messages. 0: no limit.', { min: 0, max: 4_000_000_000 }),
-    sizeMax: size(10 * GIB, 'Maximum size of all queued messages.', {
-      min: 1024 ** 2,
-      max: 100_000 * GIB,
-    }),
+    sizeMax: size(
+      NO_LIMIT.bytes,
+      'Maximum size of all queued messages. With the default, only its share of the disk limits the forward.',
+      { min: 1024 ** 2, max: NO_LIMIT.bytes },
+    ),
     ageMax: milliseconds(0, 'Time after which a queued message is dropped. 0: never.', {
       min: 0,
       max: 3650 * DAY_MS,
     }),
     full: choice(
-      'dropOldest',
-      ['dropOldest', 'dropNewest'] as const,
-      'Messages to drop when a limit is reached. Publishers are never refused.',
+      'refuse',
+      ['refuse', 'dropOldest', 'dropNewest'] as const,
+      'What happens at a limit. refuse: publishers to its topics wait or are refused. With the others, messages are dropped instead.',
     ),
   },
   mqtt: {

@@ -6,7 +6,7 @@ import { CapacityForecast } from '../core/index.ts';
 const MINUTE_MS = 60_000;
 
 export type FlowMeterDeps = Readonly<{
-  broker: Pick<Broker, 'queues'>;
+  broker: Pick<Broker, 'queues' | 'space'>;
   clock: Clock;
   /** Returns the name of the queue in which the messages of a forward wait. */
   queueOf: (name: string) => string;
@@ -45,13 +45,10 @@ export class FlowMeter {
   timeUntilFullMs(name: string): number | null {
     const found = this.#declaredQueue(name);
     if (found === null) return null;
-    const { settings, queue } = found;
-    const bytes = Math.min(
-      settings.bounds.bytes - queue.bytes,
-      settings.readers === 'server' ? this.#deps.spaceFor(queue.bytes) : Infinity,
-    );
+    const [{ queue }, bounds] = [found, this.#deps.broker.space.boundsOf(found)];
+    const bytes = Math.min(bounds.bytes - queue.bytes, this.#deps.spaceFor(queue.bytes));
     const size = queue.length === 0 ? 0 : queue.bytes / queue.length;
-    const messages = Math.min(settings.bounds.messages - queue.length, size === 0 ? Infinity : bytes / size);
+    const messages = Math.min(bounds.messages - queue.length, size === 0 ? Infinity : bytes / size);
     return this.#forecasts.get(name)?.timeLeftMs(this.#deps.clock.now(), messages) ?? null;
   }
 

@@ -1,11 +1,13 @@
 /** Manages all forwards of a server. The active server forwards; the standby checks now and then whether it could. */
-import { ThrottledWarnings, type Log } from '../../../base/index.ts';
+import { NO_LIMIT, ThrottledWarnings, type Log } from '../../../base/index.ts';
 import {
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
+  sourceQueueOf,
   type Broker,
   type DeclaredQueue,
   type Message,
+  type QueueBounds,
 } from '../../../core/broker/index.ts';
 import { forwardedQueue, kindOfForward, type ForwardPosition } from '../core/index.ts';
 import type { Forward, Forwards } from '../options.ts';
@@ -14,12 +16,10 @@ import type { DiskSpace } from '../../../ports/index.ts';
 import { queueRetained } from './queue-retained.ts';
 import type { Admission, BrokerPlugin, ConnectionContext } from '../../../runtime/connections/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
-import { MessageExpirySweep } from '../../../runtime/queues/index.ts';
+import { MessageExpirySweep, removeMessages } from '../../../runtime/queues/index.ts';
 import { amqpLinkOpener, type AmqpLinkDeps } from './amqp/amqp-link.ts';
 import { batchLinkOpener } from './batch-link.ts';
 import type { StandbyForwardsReport } from './forward-status.ts';
-import { DiskQuota } from './disk-quota.ts';
-import { removeMessages } from './drop-messages.ts';
 import { FlowMeter, forwardQueueName } from './flow-meter.ts';
 import { Forwarder } from './forwarder.ts';
 import type { LinkOpener } from './forward-link.ts';
@@ -28,36 +28,30 @@ import { mqttLinkOpener } from './mqtt/mqtt-link.ts';
 import { leadingReferences } from './message-reference.ts';
 import { QueueSources, type QueueSourcesDeps } from './queue-sources.ts';
 
-/** The limits of a declared queue without limits. */
-const ANY = 0xffff_ffff;
-/** For the references of a forward that reads a queue. */
-const NO_LIMITS = { messagesMax: 0, sizeMax: 2 ** 50, full: 'dropOldest' } as const;
+const UNLIMITED: QueueBounds = { ...NO_LIMIT, whenFull: 'refuse' };
 
-/**
- * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
- * all messages of the first.
- */
+/** A forward that reads a queue has only references in its own. */
+function boundsOf(forward: Forward): QueueBounds {
+  if (forwardedQueue(forward) !== null) return UNLIMITED;
+  const { messagesMax, sizeMax, full } = forward.limits;
+  return { messages: messagesMax === 0 ? NO_LIMIT.messages : messagesMax, bytes: sizeMax, whenFull: full };
+}
+
+/** Returns the queues that the forwards of a profile need. Each has a second one for its dead letters. */
 export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
     if (!forward.enabled) return [];
-    const hasTopics = forwardedQueue(forward) === null;
-    const { messagesMax, sizeMax, full } = hasTopics ? forward.limits : NO_LIMITS;
-    const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
+    const filters = forwardedQueue(forward) === null ? forward.from : [];
     const qos = kindOfForward(forward) === 'mqtt' && forward.mqtt.qos === '2' ? 2 : 1;
-    const least = DEAD_LETTER_SETTINGS.bounds;
-    const deadLetters = {
-      ...least,
-      messages: Math.max(least.messages, bounds.messages),
-      bytes: Math.max(least.bytes, bounds.bytes),
-    };
+    const wanted = boundsOf(forward);
+    // `SpaceLimits` applies the limits of one that refuses messages.
+    const [bounds, whenFull] =
+      wanted.whenFull === 'refuse' ? [UNLIMITED, 'refuse' as const] : [wanted, 'dropOldest' as const];
     return [
-      {
-        name: forwardQueueName(name),
-        settings: { readers: 'server', filters: hasTopics ? forward.from : [], qos, bounds, failuresMax: 0 },
-      },
+      { name: forwardQueueName(name), settings: { readers: 'server', filters, qos, bounds, failuresMax: 0 } },
       {
         name: deadLetterQueueOf(forwardQueueName(name)),
-        settings: { ...DEAD_LETTER_SETTINGS, bounds: deadLetters },
+        settings: { ...DEAD_LETTER_SETTINGS, bounds: { ...NO_LIMIT, whenFull } },
       },
     ];
   });
@@ -84,6 +78,8 @@ export type ForwardManagerDeps = Readonly<{
   claimAt: (seq: number) => string;
   epochs: () => Readonly<{ current: number; forced: number }>;
   disk: () => DiskSpace | null;
+  /** As `DiskShares.spaceFor`. */
+  spaceFor: (size: number) => number;
 }> &
   Pick<QueueSourcesDeps, 'ensureQueue'>;
 
@@ -98,7 +94,6 @@ export class ForwardManager implements BrokerPlugin {
   readonly #filling = new Set<string>();
   readonly sources: QueueSources;
   readonly flow: FlowMeter;
-  readonly #quota: DiskQuota;
   readonly #sweep: MessageExpirySweep;
   /** Null if there is no standby, or if it has not reported yet. */
   standby: StandbyForwardsReport | null = null;
@@ -115,14 +110,8 @@ export class ForwardManager implements BrokerPlugin {
     this.deps = deps;
     this.context = context;
     this.since = context.clock.wall();
-    const { forwards, broker, disk } = deps;
+    const { forwards, broker, spaceFor } = deps;
     const { clock } = context;
-    this.#quota = new DiskQuota({
-      ...{ broker, clock },
-      disks: () => [disk(), this.standby?.disk].flatMap((one) => one ?? []),
-      isDiskFull: () => context.isDiskFull(),
-      propose: (op, done) => context.propose(op, done),
-    });
     const { running } = this;
     this.#sweep = new MessageExpirySweep(context, function* () {
       for (const { sweptQueue } of running.values()) yield sweptQueue;
@@ -135,7 +124,7 @@ export class ForwardManager implements BrokerPlugin {
     this.flow = new FlowMeter({
       ...{ broker, clock },
       queueOf: (name) => this.sources.get(name)?.queue ?? forwardQueueName(name),
-      spaceFor: (queueBytes) => this.#quota.spaceFor(queueBytes),
+      spaceFor,
       sent: () => Object.keys(forwards()).map((name) => [name, this.running.get(name)?.sent ?? 0] as const),
     });
   }
@@ -145,7 +134,7 @@ export class ForwardManager implements BrokerPlugin {
     this.since = this.context.pairClock.now();
     this.flow.start();
     this.#restartSweep();
-    this.#quota.check();
+    this.#setLimits();
     this.sources.update();
   }
 
@@ -157,8 +146,8 @@ export class ForwardManager implements BrokerPlugin {
   declared(): void {
     if (!this.isServing) return;
     this.#isDeclared = true;
+    this.#keepLeftOver();
     this.#startForwarders();
-    this.#quota.check();
   }
 
   /**
@@ -169,6 +158,7 @@ export class ForwardManager implements BrokerPlugin {
     if (!this.isServing) return;
     this.#isDeclared = false;
     this.#restartSweep();
+    this.#setLimits();
     const forwards = new Map(Object.entries(this.deps.forwards()));
     // They stop sending first, so that no message of a new filter goes to a previous destination.
     const finished = [...this.running]
@@ -193,7 +183,6 @@ export class ForwardManager implements BrokerPlugin {
     this.since = this.context.pairClock.now();
     this.flow.stop();
     this.#sweep.end();
-    this.#quota.stop();
     this.standby = null;
     for (const forwarder of this.running.values()) forwarder.stop();
     this.sources.stop();
@@ -204,6 +193,34 @@ export class ForwardManager implements BrokerPlugin {
     const metadata = this.#metadataByName.get(name) ?? new ForwardMetadata(this.deps.metadata, name);
     if (this.isServing) this.#metadataByName.set(name, metadata);
     return metadata;
+  }
+
+  /** Without a forward in the profile, no policy allows its queues to drop messages. */
+  #keepLeftOver(): void {
+    const { broker, forwards } = this.deps;
+    const configured = Object.entries(forwards()).filter(
+      ([, one]) => one.enabled || one.limits.full !== 'refuse',
+    );
+    const skipped = new Set(configured.map(([name]) => forwardQueueName(name)));
+    for (const { name, settings } of broker.queues.all()) {
+      const source = sourceQueueOf(name);
+      if (
+        source.startsWith(forwardQueueName('')) &&
+        !skipped.has(source) &&
+        settings.bounds.whenFull !== 'refuse'
+      )
+        this.context.propose(
+          { type: 'declareQueue', name, settings: { ...settings, bounds: UNLIMITED } },
+          null,
+        );
+    }
+  }
+
+  #setLimits(): void {
+    const { broker, forwards } = this.deps;
+    broker.space.ofForwards = new Map(
+      Object.entries(forwards()).map(([name, forward]) => [forwardQueueName(name), boundsOf(forward)]),
+    );
   }
 
   #restartSweep(): void {
@@ -230,7 +247,6 @@ export class ForwardManager implements BrokerPlugin {
       if (unused.length > 0) removeMessages(this.context.propose, reader, unused, null);
       this.running.set(name, new Forwarder(this.#forwarderDeps(name, forward), reader, previous));
       this.context.addReader(reader, () => {
-        this.#quota.trim();
         source?.refill();
         this.running.get(name)?.deliver();
       });

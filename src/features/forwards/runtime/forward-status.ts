@@ -1,5 +1,5 @@
 /** The status of a forward, and the results of commands for it. */
-import type { DiskUsage } from './disk-quota.ts';
+import type { DiskSpace } from '../../../ports/index.ts';
 
 /**
  * `runs`: messages are leaving, or none are queued. `waits`: see `why`; it retries. `stopped`: the same, and an
@@ -47,7 +47,8 @@ export type ForwardStatus = Readonly<{
 
 /** What the active server must know about the standby. `unreachable`: the reasons, by the name of the forward. */
 export type StandbyForwardsReport = Readonly<{
-  disk: DiskUsage | null;
+  /** Only the last release reads this. */
+  disk: Pick<DiskSpace, 'free' | 'reusable' | 'total'> | null;
   unreachable: Readonly<Record<string, string>>;
 }>;
 

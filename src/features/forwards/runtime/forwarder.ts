@@ -15,8 +15,7 @@ import {
 } from '../core/index.ts';
 import { withTimeout } from '../../../ports/index.ts';
 import type { SweptQueue } from '../../../runtime/queues/index.ts';
-import { dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
-import { forwardQueueName } from './flow-meter.ts';
+import { dropOldestMessages, type DropMessagesDeps } from '../../../runtime/queues/index.ts';
 import { guardCallback, guardClock } from './guard-callback.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
 import { ForwardMarks, type ForwardMarksDeps } from './forward-marks.ts';
@@ -420,11 +419,7 @@ export class Forwarder {
     const { ageMax } = target.forward.limits;
     const isOld = (queued: QueuedMessage): boolean =>
       ageMax > 0 && isOverdue(queued, 'arrivedAt', now() - ageMax);
-    if (
-      !dropOldestMessages(this.#deps, { name: forwardQueueName(target.name), reason: 'age' }, isOld, () =>
-        this.#dropOld(),
-      )
-    )
+    if (!dropOldestMessages(this.#deps, { owner: this.reader, reason: 'age' }, isOld, () => this.#dropOld()))
       this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
   }
 }

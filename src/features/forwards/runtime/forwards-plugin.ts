@@ -61,6 +61,7 @@ export class ForwardsPlugin implements ServerPlugin {
         },
         ensureQueue: (name) => host.ensureQueue(name) === null,
         disk: () => replication.disk,
+        spaceFor: (size) => host.shares.spaceFor(size),
       },
       context,
     );

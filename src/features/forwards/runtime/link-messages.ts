@@ -1,6 +1,6 @@
 /** How a link reads and settles its messages, whether they come from topics or from a queue. */
 import type { Session } from '../../../core/broker/index.ts';
-import { dropMessages, type DropMessagesDeps } from './drop-messages.ts';
+import { dropMessages, type DropMessagesDeps } from '../../../runtime/queues/index.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardLinkDeps } from './forward-link.ts';
 import type { QueueSource } from './queue-source.ts';
@@ -11,8 +11,8 @@ export type LinkMessages = Pick<
   'reader' | 'positionOf' | 'propose' | 'proposeLater' | 'onRefused' | 'onExpired'
 >;
 
-type Deps = DropMessagesDeps &
-  Pick<ForwardLinkDeps, 'positionOf' | 'proposeLater' | 'now'> &
+type Deps = Pick<DropMessagesDeps, 'broker'> &
+  Pick<ForwardLinkDeps, 'positionOf' | 'propose' | 'proposeLater' | 'now'> &
   Readonly<{ target: Readonly<{ name: string }> }>;
 
 /** `own`: reads the forward's own queue. `source`: null if the forward reads topics. */
@@ -30,7 +30,7 @@ export function linkMessages(deps: Deps, own: Session, source: QueueSource | nul
       if (numbers.length > 0) propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
     },
     onExpired: (numbers) => {
-      if (numbers.length > 0) dropMessages(deps, { name, reason: 'expired' }, numbers, null);
+      if (numbers.length > 0) dropMessages(deps, { owner: own, reason: 'expired' }, numbers, null);
     },
   };
   if (source === null) return ofTopics;

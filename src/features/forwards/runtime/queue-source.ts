@@ -22,7 +22,7 @@ import {
   type UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
-import { removeMessages } from './drop-messages.ts';
+import { removeMessages } from '../../../runtime/queues/index.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardReader } from './forward-link.ts';
 import { isReference, parseReference, referenceOp } from './message-reference.ts';

@@ -12,6 +12,7 @@ import type {
   UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import { mqttText } from '../../../core/translation/index.ts';
+import { SLOW_CONSUMER } from '../disconnect-reason.ts';
 import type { ClientSession } from './client-session.ts';
 import { quoted, type Refusal } from './errors.ts';
 import type { JmsClient } from './jms-client.ts';
@@ -83,6 +84,7 @@ export abstract class JmsConsumer implements Link {
         },
       },
       onReady: () => {
+        if (this.member?.hasOverflowed === true) return connection.close(SLOW_CONSUMER);
         client.schedule(this);
         connection.deliver();
       },

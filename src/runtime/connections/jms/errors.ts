@@ -193,7 +193,9 @@ export function admissionRefusal({ reason, why }: Refused, address: string): Ref
 export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: 'rejected' }>): Refusal {
   switch (why) {
     case 'full':
-      return overLimit(`a queue for ${quoted(address)} is full. Consume its messages, or raise its limits`);
+      return overLimit(
+        `a queue for ${quoted(address)} is full, or its dead letters are. \`lockstep problems\` shows which, and what helps`,
+      );
     case 'tooLarge':
       return tooLarge(`the message is larger than the sizeMax of a queue for ${quoted(address)}`);
     case 'unknown':

@@ -18,6 +18,7 @@ import type {
 } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
 import { DeliveryQuota } from '../delivery-quota.ts';
+import { SLOW_CONSUMER } from '../disconnect-reason.ts';
 import { REPLAY_PART, RetainedSender } from './retained-sender.ts';
 import type { MqttContext } from './context.ts';
 
@@ -114,7 +115,10 @@ export class Deliverer {
 
   /** Sends what is ready, as far as the client reads and acknowledges. */
   deliver(): void {
-    if (this.#deps.connection.isOpen) this.#quota.run(this.#deliverNow);
+    const { connection } = this.#deps;
+    if (!connection.isOpen) return;
+    if (this.session.hasOverflowed) connection.close(SLOW_CONSUMER);
+    else this.#quota.run(this.#deliverNow);
   }
 
   readonly #deliverNow = (): void => {

@@ -3,12 +3,11 @@
  * bytes. An answer that depends on the state leaves only after that state is committed. Source: PROTOCOL.md
  * §2 Ack; MQTT 3.1.1 §4; MQTT 5.0 §4.
  */
-import { assert, ownCopy, required, unreachable } from '../../../base/index.ts';
+import { NO_LIMIT, assert, ownCopy, required, unreachable } from '../../../base/index.ts';
 import {
   hasLossMark,
   hasQos2InFlight,
   LOSS_MARK,
-  NO_SENDER,
   subscriptionKey,
   wantsRetained,
   type MessageContent,
@@ -69,6 +68,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   #giveUpAt = Infinity;
   /** Messages of the present read that a full queue refuses. They count as pending. */
   #refused: PendingAck[] | null = null;
+  /** A refusal ends a connection of MQTT 3.1.1. Later messages must not overtake the one that the client will repeat. */
+  #refusesAll = false;
   readonly #sequencer = new OperationSequencer();
   #disconnectOptions: DisconnectOptions = WITHOUT_DISCONNECT;
   /** Number of answers that the client is waiting for. */
@@ -388,21 +389,22 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     else this.#context.propose(op, done, this);
   }
 
-  /** Only declared queues refuse messages, and with `mqtt.queueWhenFull` those of sessions. */
   #isFullFor(op: Op): boolean {
     if (op.type !== 'publish' && op.type !== 'receive') return false;
-    const { spaceGate, options } = this.#context;
-    if (op.arrivedAt === undefined && options.queueWhenFull !== 'refuse') return false;
+    if (this.#refusesAll) return true;
+    const { spaceGate, broker, queue } = this.#context;
+    // Most messages go only to sessions, which have no fixed limits, and are far from their share of the disk.
+    const hasLimits =
+      queue.whenFull === 'refuse' && (queue.messages < NO_LIMIT.messages || queue.bytes < NO_LIMIT.bytes);
+    if (op.arrivedAt === undefined && !hasLimits && !broker.space.isTight) return false;
     // A repeat is not published again.
     if (op.type === 'receive' && this.#attached().session.qos2.received.has(op.packetId)) return false;
-    const from = op.type === 'receive' ? op.clientId : op.from;
-    return (
-      spaceGate.whyFull({ sender: NO_SENDER, sends: [{ content: op, duplicateId: null }], from }) !== null
-    );
+    return spaceGate.isFullFor(op, op.type === 'receive' ? op.clientId : op.from);
   }
 
   /** The answer follows those to earlier messages. It can end the connection, so the rest of the read comes first. */
   #refuse(pendingAck: PendingAck): void {
+    this.#refusesAll = this.#protocol.level !== 5;
     const refused = (this.#refused ??= []);
     if (this.#pendingAcks === refused.length) refused.push(pendingAck);
     else

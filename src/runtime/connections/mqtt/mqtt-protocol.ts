@@ -13,9 +13,9 @@ import type { SharedBudget } from '../memory-budget.ts';
 import type { Protocol } from '../protocol-handler.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import { WillsAndExpiry } from './wills-and-expiry.ts';
-import { SessionExpiryCap } from './session-expiry-cap.ts';
+import { SessionSweep } from './session-sweep.ts';
 import { MqttHandler } from './mqtt-handler.ts';
-import { boundsOf, sessionLimitsOf, unannouncedLimitsOf, type MqttOptions } from './options.ts';
+import { liveBoundsOf, sessionLimitsOf, unannouncedLimitsOf, type MqttOptions } from './options.ts';
 import { REPLAY_BATCH } from './retained-sender.ts';
 import type { MqttContext, ReplayBatchLimits } from './context.ts';
 
@@ -48,12 +48,12 @@ export const mqttProtocol =
 
 class MqttProtocol implements Protocol {
   readonly #deps: MqttProtocolDeps;
-  /** For new connections. Each keeps the limits that it was told, and those of its queue. */
+  /** For new connections. Each keeps the limits that it was told. */
   #context: MqttContext;
   /** The limits of earlier contexts, which connections may still have. */
   #earlierLimits: SessionLimits[] = [];
   readonly #sys: SysPublisher;
-  readonly #expiryCap: SessionExpiryCap;
+  readonly #sweep: SessionSweep;
   readonly #began: number;
   #heapMaximum = 0;
   /**
@@ -78,8 +78,9 @@ class MqttProtocol implements Protocol {
     });
     const isConnected = (clientId: string): boolean => context.clients.get(clientId) !== null;
     const willsAndExpiry = new WillsAndExpiry({ ...context, isConnected });
-    this.#expiryCap = new SessionExpiryCap({
+    this.#sweep = new SessionSweep({
       ...context,
+      options,
       isConnected,
       disconnected: (clientId, disconnection, at) => willsAndExpiry.disconnected(clientId, disconnection, at),
     });
@@ -90,7 +91,7 @@ class MqttProtocol implements Protocol {
       memory: deps.memory,
       queueRefusal,
       limits: sessionLimitsOf(options),
-      queue: boundsOf(options),
+      queue: liveBoundsOf(options),
       publishCache: new PublishCache(),
       replayBatch: replayBatch ?? REPLAY_BATCH,
       willsAndExpiry,
@@ -107,7 +108,8 @@ class MqttProtocol implements Protocol {
     const { options } = this.#deps;
     this.#earlierLimits.push(this.#context.limits);
     for (const limits of this.#earlierLimits) Object.assign(limits, unannouncedLimitsOf(options));
-    this.#context = { ...this.#context, limits: sessionLimitsOf(options), queue: boundsOf(options) };
+    this.#context = { ...this.#context, limits: sessionLimitsOf(options) };
+    this.#sweep.optionsChanged();
     this.#sys.intervalChanged();
   }
 
@@ -117,7 +119,7 @@ class MqttProtocol implements Protocol {
 
   claimed(): void {
     this.#context.willsAndExpiry.claimed();
-    this.#expiryCap.shorten(this.#deps.options.sessionExpiryMax);
+    this.#sweep.start();
   }
 
   undrained(): void {
@@ -132,7 +134,7 @@ class MqttProtocol implements Protocol {
     this.#windows = new WeakMap();
     this.#earlierLimits = [];
     this.#context.willsAndExpiry.clear();
-    this.#expiryCap.clear();
+    this.#sweep.clear();
     this.#sys.stop();
   }
 

@@ -1,5 +1,14 @@
 /** Profile section `mqtt`: the limits for each client. Some of them apply to all protocols. */
-import { choice, count, flag, milliseconds, seconds, size, type Options } from '../../../base/index.ts';
+import {
+  choice,
+  count,
+  flag,
+  milliseconds,
+  NO_LIMIT,
+  seconds,
+  size,
+  type Options,
+} from '../../../base/index.ts';
 import type { QueueBounds } from '../../../core/broker/index.ts';
 import type { SessionLimits } from '../../../core/mqtt/index.ts';
 import { connectionOptions } from '../options.ts';
@@ -76,24 +85,20 @@ export const mqttOptions = {
     { relation: 'same' },
   ),
   queueMessagesMax: count(
-    1_000_000,
-    'Maximum number of queued messages per client. When the queue is full, the oldest message is dropped and a warning is logged. QoS 2 messages that may already be in flight are never dropped.',
-    { min: 1, max: 100_000_000, relation: 'same' },
+    NO_LIMIT.messages,
+    'Maximum number of queued messages per session or subscription. With the default, only its share of the disk limits a durable one. A subscriber without a durable session is disconnected at the limit.',
+    { min: 1, max: NO_LIMIT.messages, relation: 'same' },
   ),
-  queueSizeMax: size(
-    1024 * MIB,
-    'Maximum size of the messages queued for one client: payloads and properties.',
-    {
-      min: MIB,
-      max: 1024 * 1024 * MIB,
-      relation: 'same',
-    },
-  ),
+  queueSizeMax: size(NO_LIMIT.bytes, 'The same for the size of these messages: payloads and properties.', {
+    min: MIB,
+    max: NO_LIMIT.bytes,
+    relation: 'same',
+  }),
   localQueuesSizeMax,
   queueWhenFull: choice(
-    'dropOldest',
-    ['dropOldest', 'refuse'],
-    'Handling of a new message when the queue of a client with a durable session is full. dropOldest: the oldest messages in the queue are dropped. refuse: the new message is delivered to no one, and its publisher gets a quota error (MQTT 5) or is disconnected (MQTT 3.1.1), so that it keeps the message. A will message has no publisher that could keep it, so it is delivered to every client whose queue has space.',
+    'refuse',
+    ['refuse', 'dropOldest'],
+    'Handling of a new message when the queue of a durable MQTT session or shared subscription is full. refuse: the message is delivered to no one, and its publisher gets a quota error (MQTT 5) or is disconnected (MQTT 3.1.1), so that it keeps the message. dropOldest: the oldest messages in the queue are dropped, except those that may be in flight with QoS 2.',
     { relation: 'same' },
   ),
   whenDenied: choice(
@@ -118,7 +123,7 @@ export const mqttOptions = {
   ),
   sessionExpiryMax: seconds(
     NEVER_EXPIRES,
-    'Maximum time for which a session is kept after its client has disconnected, even if the client requests more. MQTT 5 clients are informed of it. The highest value, which is the default, means no limit. That is what durable sessions of MQTT 3.1.1 request.',
+    'Maximum time for which an MQTT session is kept after its client has disconnected, even if the client requests more. MQTT 5 clients are informed of it. The highest value, which is the default, means no limit. That is what durable sessions of MQTT 3.1.1 request.',
     { min: 0, max: NEVER_EXPIRES, relation: 'same' },
   ),
   messageExpiryMax: seconds(
@@ -182,4 +187,17 @@ export const boundsOf = ({ queueMessagesMax, queueSizeMax, queueWhenFull }: Mqtt
   messages: queueMessagesMax,
   bytes: queueSizeMax,
   whenFull: queueWhenFull,
+});
+
+/** The same limits, but they follow changes of the options. */
+export const liveBoundsOf = (options: MqttOptions): QueueBounds => ({
+  get messages() {
+    return options.queueMessagesMax;
+  },
+  get bytes() {
+    return options.queueSizeMax;
+  },
+  get whenFull() {
+    return options.queueWhenFull;
+  },
 });

@@ -18,7 +18,14 @@ export type WillsAndExpiryDeps = Readonly<{
   /** Returns true while nothing may be proposed. */
   isDraining: () => boolean;
   isConnected: (clientId: string) => boolean;
+  isCurrent: () => boolean;
 }>;
+
+export const willOperation = (
+  { isCurrent }: Pick<WillsAndExpiryDeps, 'isCurrent'>,
+  clientId: string,
+  at: number,
+): Op => ({ type: isCurrent() ? 'publishWill' : 'fireWill', clientId, at });
 
 export class WillsAndExpiry {
   readonly #deps: WillsAndExpiryDeps;
@@ -99,7 +106,7 @@ export class WillsAndExpiry {
   #disconnected(clientId: string, { isDurable, expirySeconds, will }: Disconnection, at: number): void {
     const { propose } = this.#deps;
     if (will === 'forgotten') propose({ type: 'dropWill', clientId }, null);
-    if (will === 'at once') propose({ type: 'fireWill', clientId, at }, null);
+    if (will === 'at once') propose(willOperation(this.#deps, clientId, at), null);
     if (isDurable)
       propose({ type: 'closeSession', clientId, at, expirySeconds }, () => this.#schedule(clientId));
   }
@@ -128,7 +135,7 @@ export class WillsAndExpiry {
     if (isDraining()) return;
     if (this.#failoverWills.isOutdated(clientId)) return propose({ type: 'dropWill', clientId }, null);
     const address = broker.willOf(clientId)?.will.address ?? null;
-    propose({ type: 'fireWill', clientId, at: pairClock.now() }, () => {
+    propose(willOperation(this.#deps, clientId, pairClock.now()), () => {
       if (address !== null) this.#failoverWills.published(address);
     });
   }

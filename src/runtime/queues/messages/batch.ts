@@ -7,6 +7,7 @@ import {
   asDeadLetter,
   asNamedDeadLetter,
   DEAD_LETTER_SETTINGS,
+  storedSizeOf,
   deadLetterQueueOf,
   fromDeadLetter,
   isDeadLetterQueue,
@@ -129,15 +130,21 @@ export class BatchTarget {
   readonly ops: Op[] = [];
   readonly #name: string;
   readonly #bounds: DeclaredQueueView['settings']['bounds'] | undefined;
+  readonly #share: number;
   #length: number;
   #bytes: number;
 
-  constructor({ queues }: Pick<Broker, 'queues'>, name: string) {
+  constructor({ queues, space }: Pick<Broker, 'queues' | 'space'>, name: string) {
     const found = queues.get(name);
     const isFirstDeadLetter = found === null && queues.get(sourceQueueOf(name)) !== null;
     if (isFirstDeadLetter) this.ops.push({ type: 'declareQueue', name, settings: DEAD_LETTER_SETTINGS });
     this.#name = name;
-    this.#bounds = isFirstDeadLetter ? DEAD_LETTER_SETTINGS.bounds : found?.settings.bounds;
+    this.#bounds = isFirstDeadLetter
+      ? DEAD_LETTER_SETTINGS.bounds
+      : found
+        ? space.boundsOf(found)
+        : undefined;
+    this.#share = space.share;
     this.#length = found?.queue.length ?? 0;
     this.#bytes = found?.queue.bytes ?? 0;
   }
@@ -148,6 +155,11 @@ export class BatchTarget {
     if (bounds === undefined) return 'gone';
     if (sizeOf(content) > bounds.bytes) return 'tooLarge';
     return this.#length >= bounds.messages || this.#bytes + sizeOf(content) > bounds.bytes ? 'full' : null;
+  }
+
+  /** True if the queue has its share of the disk. Only a message that comes from another queue may still be added. */
+  get isAtShare(): boolean {
+    return this.#length > 0 && storedSizeOf({ length: this.#length, bytes: this.#bytes }) >= this.#share;
   }
 
   add(content: MessageContent): void {

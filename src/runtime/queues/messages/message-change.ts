@@ -162,7 +162,9 @@ export class MessageChange {
       const target = entry && (targets.get(entry.to) ?? new BatchTarget(broker, entry.to));
       if (target !== null) targets.set(this.target, target);
       this.obstacle =
-        isCopy && context.isDiskFull() ? 'diskFull' : ((entry && target?.obstacleFor(entry.content)) ?? null);
+        isCopy && (context.isDiskFull() || target?.isAtShare === true)
+          ? 'diskFull'
+          : ((entry && target?.obstacleFor(entry.content)) ?? null);
       if (fits?.(queuedBytes(queued)) === false) this.obstacle = 'full';
       if (this.obstacle !== null) {
         stoppedAt = number;

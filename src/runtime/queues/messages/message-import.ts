@@ -179,7 +179,7 @@ export class MessageImport {
       const target = new BatchTarget(context.broker, this.#options.queue);
       const forAll = context.isDiskFull() ? 'diskFull' : metadata.read(name) === text ? null : 'overtaken';
       for (const parsed of batch) {
-        const obstacle = forAll ?? target.obstacleFor(parsed.content);
+        const obstacle = forAll ?? (target.isAtShare ? 'diskFull' : target.obstacleFor(parsed.content));
         if (obstacle !== null) {
           this.#stop(obstacle, parsed.line);
           break;

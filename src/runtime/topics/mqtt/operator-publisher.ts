@@ -92,6 +92,8 @@ export class OperatorPublisher implements BrokerPlugin {
     if (why !== null) return notPublished(why);
     const admitted = this.#admission.admit(content, '', now, true);
     if ('reason' in admitted) return notPublished(admitted.why);
+    if (this.#context.spaceGate.isFullFor(admitted))
+      return notPublished(this.#admission.whyRefused(admitted).why);
     const outcome = await this.#commit<OpOutcome>((done) =>
       this.#context.propose({ type: 'publish', from: null, ...admitted }, done),
     );

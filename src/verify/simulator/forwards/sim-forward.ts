@@ -71,7 +71,7 @@ export class SimForward implements QueueAccount {
       ...(limits.messagesMax > 0 ? (['full'] as const) : []),
       ...(limits.ageMax > 0 ? (['age'] as const) : []),
       ...(dropsExpired && this.#deps.sensor.hasExpiry ? (['expired'] as const) : []),
-      'disk',
+      ...(limits.full === 'refuse' ? [] : (['disk'] as const)),
     ];
   }
 

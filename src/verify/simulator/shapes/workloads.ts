@@ -161,11 +161,8 @@ export const WORKLOADS = {
   },
   async 'lower-session-limit'(run) {
     const publisher = await fillSessions(run);
-    run.active.setMqtt({ ...defaultMqtt, queueMessagesMax: 2, inFlightMax: 1 }, 0);
-    await leave(
-      run,
-      run.each((name) => Object.assign(run.mqtt(name), { isAcknowledging: false })),
-    );
+    run.active.setMqtt({ ...defaultMqtt, queueMessagesMax: 2, queueWhenFull: 'dropOldest' }, 0);
+    await run.wait(1_000);
     publisher.send(TOPIC, 1, 10);
     await run.answered();
     await run.received(

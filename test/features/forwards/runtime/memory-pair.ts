@@ -284,6 +284,7 @@ export class MemoryPair {
               epochs: () => ({ current: this.epoch, forced: this.forced }),
               ensureQueue: () => false,
               disk: () => null,
+              spaceFor: () => Infinity,
               intake: new ForwardIntake(context, notesFor(context)),
               amqp: defaultAmqp,
             },

@@ -106,6 +106,7 @@ test('the servers have no room: commands wait at the other broker, and messages 
 test('the queue of a subscriber refuses commands: they come later, in order', async () => {
   const { clock, remote, pair } = await forwardHarness(BACK);
   const { proposals } = pair.serving;
+  await clock.run(1_000);
   const queue = { messages: 3, bytes: 1e9, whenFull: 'refuse' } as const;
   proposals.propose(open('slow', { queue }), null);
   const subscriptions = [plainSubscription('far/#', 1)];
@@ -122,6 +123,7 @@ test('the queue of a subscriber refuses commands: they come later, in order', as
 test('commands that wait for a full queue write nothing, and then only those that fit', async () => {
   const { clock, remote, pair } = await forwardHarness(BACK);
   const { proposals, broker } = pair.serving;
+  await clock.run(1_000);
   proposals.propose(open('slow', { queue: { messages: 3, bytes: 1e9, whenFull: 'refuse' } }), null);
   const subscriptions = [plainSubscription('far/#', 1)];
   proposals.propose({ type: 'subscribe', clientId: 'slow', subscriptions }, null);

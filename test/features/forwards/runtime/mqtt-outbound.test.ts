@@ -34,7 +34,7 @@ test('the line is cut for a day: every message arrives, in order', async () => {
 });
 
 test('a limit is reached while the line is cut: it goes on with what is left', async () => {
-  const { clock, remote, pair } = await forwardHarness({ limits: { messagesMax: 100 } });
+  const { clock, remote, pair } = await forwardHarness({ limits: { messagesMax: 100, full: 'dropOldest' } });
   await clock.run(1_000);
   remote.isReachable = false;
   remote.disconnect();

@@ -12,9 +12,9 @@ import { guard } from '../../../support/strict-guard.ts';
 const DURABLE = { durable: 2, expiryPolicy: 'never' };
 const REJECTED = { type: 'rejected', error: null } as const;
 
-async function monitored(mqtt: Partial<typeof defaultMqtt> = {}) {
+async function monitored(mqtt: Partial<typeof defaultMqtt> = {}, deleteAfter = 0) {
   const pair = await AmqpPair.start({ mqtt: { ...defaultMqtt, ...mqtt } });
-  pair.server.setDurableSubscriptions({ whenFull: 'dropOldest' });
+  pair.server.setDurableSubscriptions({ whenFull: 'dropOldest', deleteAfter });
   const { broker, drops, metadata } = pair.server;
   const events: string[] = [];
   const monitor = new DropMonitor({
@@ -97,7 +97,7 @@ test('a subscription that is deleted reports its last drops, and then the messag
 });
 
 test('a subscription that expires counts its messages and its dead letters', async () => {
-  const { pair, events, client } = await monitored({ sessionExpiryMax: 60 });
+  const { pair, events, client } = await monitored({}, 60);
   await client.consume('topic://t', DURABLE, { name: 's' });
   await pair.fill('topic://t', '1', '2');
   client.dispose(0, REJECTED);

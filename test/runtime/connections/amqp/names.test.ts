@@ -1,6 +1,7 @@
 /** Addresses and selectors mean what was typed, or the client or the operator is told. */
 import { subscriptionQueue } from '../../../../src/runtime/queues/client-queues.ts';
 import { expect, test } from 'vitest';
+import { NO_LIMIT, required } from '../../../../src/base/index.ts';
 import { DEAD_LETTER_SETTINGS, type Op } from '../../../../src/core/broker/index.ts';
 import { AUTO_QUEUE_DEFAULTS } from '../../../../src/runtime/queues/index.ts';
 import { sharedQueueNames } from '../../../../src/server/api/declared-queues.ts';
@@ -123,10 +124,10 @@ test("a program's own DLQ.x is listed and limited until there is a queue x", asy
   const { broker } = pair.server;
   const state = () => [
     sharedQueueNames({ broker, profile: { queues: {} } } as never),
-    broker.queues.get('DLQ.x')?.settings.bounds,
+    broker.space.boundsOf(required(broker.queues.get('DLQ.x'), 'the queue')),
   ];
   await pair.fill('DLQ.x', '1');
   expect(state()).toMatchObject([['DLQ.x'], { messages: 2, whenFull: 'refuse' }]);
   await pair.fill('x', '1');
-  expect(state()).toEqual([['x'], DEAD_LETTER_SETTINGS.bounds]);
+  expect(state()).toEqual([['x'], { ...NO_LIMIT, whenFull: 'refuse' }]);
 });

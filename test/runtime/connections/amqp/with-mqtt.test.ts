@@ -1,7 +1,6 @@
 /** What AMQP clients share with MQTT clients and triggers: addresses, limits and events. Source: docs/clients/amqp.md. */
 import { expect, test, vi } from 'vitest';
 import { amqpSource, amqpTarget } from '../../../../src/core/amqp/index.ts';
-import { DEAD_LETTER_SETTINGS } from '../../../../src/core/broker/index.ts';
 import { queueReportsOf } from '../../../../src/server/api/declared-queues.ts';
 import { createInternalPublish } from '../../../../src/server/internal-publish.ts';
 import { DeclaredQueueMonitor } from '../../../../src/server/monitoring/declared-queue-monitor.ts';
@@ -102,7 +101,11 @@ test('MQTT creates no queue but can use one of AMQP, and a consumer gets no reta
   expect(await client.consume('topic://t')).toEqual([]);
   expect(await client.consume('topic://t', DURABLE)).toEqual([]);
   await client.consume('DLQ.q');
-  expect(pair.server.broker.queues.get('DLQ.q')?.settings).toEqual(DEAD_LETTER_SETTINGS);
+  expect(pair.server.broker.queues.get('DLQ.q')?.settings).toMatchObject({
+    qos: 2,
+    failuresMax: 0,
+    bounds: { whenFull: 'refuse' },
+  });
   expect(await sensor.hasAck(sensor.publish('x', '$queue/new'), 1_000)).toBe(false);
   expect([sensor.payloads, pair.lengthOf('new')]).toEqual([['from AMQP'], null]);
 });

@@ -114,11 +114,10 @@ export class ForwardReceiver implements Waiter {
       if (content !== null && packet.type === 'publish' && packet.qos > 0 && !this.#isRepeat(packet)) {
         if (!('reason' in content)) {
           if (plan?.(NO_SENDER, content) === 'full' && this.#uncommitted > 0) return;
-          const sends = [{ content, duplicateId: null }];
-          if (context.spaceGate.whyFull({ sender: NO_SENDER, sends, from: link.reader.clientId }) !== null)
+          if (context.spaceGate.isFullFor(content, link.reader.clientId))
             content = admission.whyRefused(content);
         }
-        if ('reason' in content && !isPermanent(content)) {
+        if ('reason' in content && !this.#mayRefuse(content)) {
           warn('LS_FORWARD_FULL', `${messageText(packet)} waits, because ${content.why}`);
           return this.#block();
         }
@@ -198,7 +197,7 @@ export class ForwardReceiver implements Waiter {
 
   #finish(inbound: InboundPacket, packet: Publish, refusal: Refused | null): void {
     if (refusal === null || this.#isRepeat(packet)) return this.#answer(packet, REASON.success);
-    if (isPermanent(refusal) || packet.qos === 0) {
+    if (this.#mayRefuse(refusal) || packet.qos === 0) {
       this.#drop(packet, refusal.why);
       return this.#answer(
         packet,
@@ -209,6 +208,11 @@ export class ForwardReceiver implements Waiter {
     this.#waiting.push(inbound);
     this.#waiting.sort((a, b) => a.sequence - b.sequence);
     this.#state = 'catchingUp';
+  }
+
+  /** MQTT 3.1.1 could only acknowledge the message, so it stays with the other broker until the limit is raised. */
+  #mayRefuse(refusal: Refused): boolean {
+    return isPermanent(refusal) && this.#deps.writer.level === 5;
   }
 
   #drop(packet: Publish, why: string): void {

@@ -1,0 +1,138 @@
+/**
+ * The limits that only the active server applies, before it proposes a message. No entry depends on them, so messages that
+ * are in flight can exceed them a little.
+ *
+ * - Each durable queue has a share of the disk: see `runtime/queues/disk-shares.ts`.
+ * - A queue for dead letters must take every dead letter, so it stores no limits. While it is above those of its policy, its
+ *   source queue refuses messages.
+ * - The queue of a forward that refuses messages stores none either. A message with QoS 0 would push out its oldest.
+ */
+import { isDeadLetterQueue, NO_LIMIT } from '../../base/index.ts';
+import type { DeclaredQueues } from './declared-queues.ts';
+import { Group } from './groups/group.ts';
+import type { Subscriber } from './groups/groups.ts';
+import type { DeclaredQueue } from './operations/declared-queue.ts';
+import { Message, NO_OP_ID, type MessageContent } from './operations/message.ts';
+import type { QueueBounds } from './operations/queue-bounds.ts';
+import type { QueuedNumbers, Sender } from './operations/submission.ts';
+import type { MessageQueue } from './queues/queue.ts';
+import type { State } from './state.ts';
+
+/** About what a queued message takes in the store, besides its payload and properties. */
+const STORED_MESSAGE_BYTES = 64;
+
+export const storedSizeOf = ({ length, bytes }: Pick<MessageQueue, 'length' | 'bytes'>): number =>
+  bytes + length * STORED_MESSAGE_BYTES;
+
+/** As in `SpaceRequest`. */
+type Origin = Readonly<{ sender: Sender; from?: string | null; settles?: readonly QueuedNumbers[] }>;
+
+/** A replicated queue. */
+export type Holder = Readonly<{ queue: MessageQueue; bounds: QueueBounds; declared: DeclaredQueue | null }>;
+
+export const holderOf = (subscriber: Subscriber): Holder | null =>
+  subscriber instanceof Group ? subscriber.durable : subscriber.isDurable ? subscriber : null;
+
+/** The operator has chosen to lose its messages, and has given it no size of its own or has let it never hold up publishers. */
+export const dropsAtShare = ({ bounds, declared }: Holder): boolean =>
+  bounds.whenFull !== 'refuse' && (bounds.bytes >= NO_LIMIT.bytes || declared?.settings.readers === 'server');
+
+export class SpaceLimits {
+  /** The size from which a queue is full. */
+  share = Infinity;
+  /** The limits of the forwards' queues, by their names. */
+  ofForwards: ReadonlyMap<string, QueueBounds> = new Map();
+  /** Those that have held up a producer since the monitor last emptied this. */
+  readonly refusing = new Set<Holder>();
+  readonly #state: Pick<State, 'checkpoints' | 'groups' | 'router'>;
+  readonly #queues: DeclaredQueues;
+
+  constructor(state: State, queues: DeclaredQueues) {
+    this.#state = state;
+    this.#queues = queues;
+  }
+
+  /** The size of all durable queues. A message in several of them counts for each. */
+  get totalSize(): number {
+    const { messages, bytes } = this.#state.checkpoints.totals;
+    return bytes + messages * STORED_MESSAGE_BYTES;
+  }
+
+  /** The number of durable queues that have messages. */
+  get holderCount(): number {
+    return this.#state.checkpoints.nonEmptyQueues;
+  }
+
+  /** False if no queue can have reached its share. */
+  get isTight(): boolean {
+    return this.totalSize >= this.share;
+  }
+
+  /** The limits that apply to a declared queue, whether it stores them or not. */
+  boundsOf({ name, settings: { bounds, readers } }: DeclaredQueue): QueueBounds {
+    if (readers === 'server') return this.ofForwards.get(name) ?? bounds;
+    const policy =
+      isDeadLetterQueue(name) && bounds.whenFull === 'refuse' && this.#state.groups.queue(name)?.policy;
+    return policy ? { messages: policy.messagesMax, bytes: policy.sizeMax, whenFull: 'refuse' } : bounds;
+  }
+
+  /** True if these limits refuse further messages for it. */
+  isFull(holder: Holder): boolean {
+    const { queue, bounds, declared } = holder;
+    if (this.#isAtShare(holder)) return true;
+    if (declared === null || bounds.bytes < NO_LIMIT.bytes) return false;
+    const limits = this.boundsOf(declared);
+    return (
+      limits !== bounds &&
+      limits.whenFull === 'refuse' &&
+      (queue.length >= limits.messages || queue.bytes >= limits.bytes)
+    );
+  }
+
+  /** The same for a recipient with its dead letters. `settles`: queues in which the sender makes space at the same time. */
+  isBlocked(recipient: Subscriber, settles: readonly QueuedNumbers[] = []): boolean {
+    const holder = holderOf(recipient);
+    if (holder === null) return false;
+    const full = this.isFull(holder) ? holder : holder.declared && this.#fullDeadLettersOf(holder.declared);
+    if (full === null || settles.some(({ queue }) => this.#state.groups.at(queue)?.durable === full))
+      return false;
+    this.refusing.add(full);
+    return true;
+  }
+
+  /** A named dead-letter queue may serve all queues, so only its share of the disk stops them. */
+  #fullDeadLettersOf({ name, terms }: DeclaredQueue): Holder | null {
+    const named =
+      terms?.deadLetterQueue !== undefined && this.isTight
+        ? this.#queues.deadLetterQueues.namedFor(name)
+        : null;
+    const found = named ?? this.#queues.deadLettersOf(name)?.name;
+    const letters = found === undefined ? null : this.#state.groups.queue(found)?.durable;
+    return letters && (named === null ? this.isFull(letters) : this.#isAtShare(letters)) ? letters : null;
+  }
+
+  #isAtShare(holder: Holder): boolean {
+    return holder.queue.length > 0 && storedSizeOf(holder.queue) >= this.share && !dropsAtShare(holder);
+  }
+
+  /** True if a recipient of this message is blocked. Nobody could be told of a message with QoS 0, so that passes. */
+  refuses(content: MessageContent, { sender, from = null, settles }: Origin): boolean {
+    if (content.qos === 0) return false;
+    const { sessions, groups } = this.#state.router.recipientsOf(content.address, from);
+    const { isTight } = this;
+    for (const { session, qos } of sessions)
+      if (
+        (session.declared === null ? isTight && qos > 0 : session.clientId !== from) &&
+        this.isBlocked(session)
+      )
+        return true;
+    for (const group of groups)
+      if (
+        !group.isRetired &&
+        this.isBlocked(group, settles) &&
+        (group.filter?.accepts(new Message(NO_OP_ID, content), sender.container) ?? true)
+      )
+        return true;
+    return false;
+  }
+}

@@ -1,0 +1,116 @@
+/** Defines what the active server reports about a durable queue that is near its limit, and the words for it. */
+import {
+  bytesText,
+  countWithNoun,
+  durationText,
+  sourceQueueOf,
+  visibleText,
+  type ServerName,
+} from '../../base/index.ts';
+
+export const BACKLOG_KINDS = [
+  'session',
+  'shared',
+  'subscription',
+  'queue',
+  'deadLetters',
+  'forward',
+] as const;
+export const BACKLOG_LIMITS = ['disk', 'setting'] as const;
+
+/** `name`: that of the queue, or a client ID. `server`: the one whose disk decides. `leftMs`: null if it is full or not growing. */
+export type BacklogReport = Readonly<{
+  kind: (typeof BACKLOG_KINDS)[number];
+  name: string;
+  messages: number;
+  bytes: number;
+  limit: (typeof BACKLOG_LIMITS)[number];
+  server: ServerName;
+  isFull: boolean;
+  leftMs: number | null;
+}>;
+
+export type BacklogFact = Readonly<{ cause: 'backlogFull' | 'backlogGrowing'; backlog: BacklogReport }>;
+
+export const backlogFacts = (reports: readonly BacklogReport[] = []): BacklogFact[] =>
+  reports.map((backlog) => ({ cause: backlog.isFull ? 'backlogFull' : 'backlogGrowing', backlog }));
+
+/** A client ID can have 64 KiB. */
+const NAME_MAX = 200;
+
+/** `refused`: what is refused when it is full. `setting`: where its fixed limit is set. */
+type Words = Readonly<{ what: string; refused?: string; todo: string; setting: string; command: string }>;
+
+const SESSION_LIMITS = 'mqtt.queueMessagesMax and mqtt.queueSizeMax';
+const FORWARD = 'forward/';
+
+function wordsFor({ kind, name }: BacklogReport): Words {
+  const queue = { setting: 'its limits in queueSettings', command: 'lockstep queue list' };
+  switch (kind) {
+    case 'session':
+      return {
+        what: 'session',
+        todo: 'let its client connect and read, or end the session with `lockstep clients end`',
+        setting: SESSION_LIMITS,
+        command: 'lockstep clients list --all --sort longest',
+      };
+    case 'shared':
+      return {
+        what: 'shared subscription',
+        todo: 'let its members connect and read, or end their sessions with `lockstep clients end`',
+        setting: SESSION_LIMITS,
+        command: 'lockstep clients list --all',
+      };
+    case 'subscription':
+      return {
+        ...queue,
+        what: 'durable subscription',
+        todo: 'let its client connect and read, or delete it with `lockstep clients unsubscribe`',
+      };
+    case 'queue':
+      return {
+        ...queue,
+        what: 'queue',
+        todo: 'start its consumers, or empty it with `lockstep queue purge`',
+      };
+    case 'deadLetters':
+      return {
+        ...queue,
+        what: 'dead-letter queue',
+        refused: 'new messages for the queues whose dead letters it gets',
+        todo: sourceQueueOf(name).startsWith(FORWARD)
+          ? 'send them again or remove them with `lockstep forward aside`'
+          : 'return them with `lockstep queue return`, or remove them with `lockstep queue purge`',
+      };
+    case 'forward':
+      return {
+        what: 'queue',
+        todo: 'let the forward reach the other system, or remove it from the profile and run `lockstep forward end`',
+        setting: 'its limits',
+        command: 'lockstep forward list',
+      };
+  }
+}
+
+export function backlogWording({ backlog }: BacklogFact) {
+  const { messages, bytes, limit, server, isFull, leftMs } = backlog;
+  const { what, refused = 'new messages for it', todo, setting, command } = wordsFor(backlog);
+  const name = visibleText(backlog.name.slice(0, NAME_MAX));
+  const subject = `Backlog of the ${what} ${JSON.stringify(name)}`;
+  const size = `${countWithNoun(messages, 'message')} (${bytesText(bytes)})`;
+  const end = limit === 'disk' ? `its share of the ${server}'s disk` : 'its limit';
+  const outlook =
+    leftMs === null
+      ? `It has more than half of ${end}`
+      : `It will reach ${end} in about ${durationText(Math.max(1_000, leftMs))}`;
+  const text = isFull
+    ? `It has reached ${end} with ${size}, so ${refused} are refused.`
+    : `It has ${size}. ${outlook}. At the limit, ${refused} are refused.`;
+  return {
+    subject,
+    text,
+    command,
+    detail: `${subject}: ${text}`,
+    todo: `${todo}, or ${limit === 'disk' ? 'give both servers more disk space' : `raise ${setting}`}`,
+  };
+}

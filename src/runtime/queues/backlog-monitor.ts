@@ -1,0 +1,248 @@
+/**
+ * Finds the durable queues that are near their share of the disk or another limit of `SpaceLimits`, and reports the fullest.
+ * The gate refuses messages for a full one. Here it loses what nobody can be refused: messages with QoS 0, and its oldest if the
+ * operator has chosen that.
+ */
+import { addToTopN, isDeadLetterQueue, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
+import {
+  dropsAtShare,
+  Group,
+  holderOf,
+  storedSizeOf,
+  type Holder,
+  type Subscriber,
+} from '../../core/broker/index.ts';
+import type { BacklogReport } from '../../core/verdict/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { DiskShares } from './disk-shares.ts';
+import { dropMessages, dropOldestMessages, isKept } from './drop-messages.ts';
+
+/** With many queues the checks are rarer, so that they take a small part of a core. */
+const CHECK = { ms: 1_000, msPerQueue: 0.1, steps: 0.2 } as const;
+/** A queue is watched from this part of its limit on. */
+const WATCHED_FILL = 1 / 10;
+/** It is reported if it is half full, or if it has grown for a while at a rate that fills it within a day. */
+const REPORTED = { fill: 1 / 2, leftMs: 86_400_000, grownMs: 60_000, max: 5 } as const;
+/** The share changes a little with each checkpoint, so a queue counts as full until it is below this part of it. */
+const FULL_UNTIL = 0.75;
+/** The rate of growth is that of the last one or two periods of this length. */
+const RATE_MS = 3_600_000;
+/** If other files fill the disk, a queue that drops its oldest messages keeps this part of it. */
+const KEPT_PART = 1 / 100;
+const QOS_0_BATCH = 1_000;
+
+type Sample = Readonly<{ at: number; length: number; size: number }>;
+
+/** `checkedThrough`: while it is full, the number of its first message that may be new; otherwise null. */
+type Watch = {
+  samples: readonly Sample[];
+  checkedThrough: number | null;
+  state: 'growing' | 'full' | 'dropping';
+};
+
+type Found = Readonly<{
+  owner: Subscriber;
+  fill: number;
+  limit: BacklogReport['limit'];
+  leftMs: number | null;
+}>;
+
+export type BacklogMonitorDeps = Readonly<{ shares: DiskShares; diskSize: () => number }>;
+
+export class BacklogMonitor implements BrokerPlugin {
+  /** The fullest first. */
+  reports: readonly BacklogReport[] = [];
+  readonly #deps: BacklogMonitorDeps;
+  readonly #context: ConnectionContext;
+  #watches = new Map<Subscriber, Watch>();
+  #cancel: Cancel | null = null;
+
+  constructor(deps: BacklogMonitorDeps, context: ConnectionContext) {
+    this.#deps = deps;
+    this.#context = context;
+  }
+
+  begin(): void {
+    this.#deps.shares.readNote();
+  }
+
+  claimed(): void {
+    this.#schedule(0);
+  }
+
+  end(): void {
+    this.#cancel?.();
+    this.#watches = new Map();
+    this.reports = [];
+  }
+
+  #schedule(queues: number): void {
+    const { clock } = this.#context;
+    this.#cancel = clock.after(Math.max(CHECK.ms, Math.ceil(queues * CHECK.msPerQueue)), () => {
+      const cancel = turnsOf(clock).start(this.#check());
+      // A check that has finished at once has scheduled the next one.
+      const next = this.#cancel;
+      this.#cancel = () => [cancel, next].forEach((one) => one?.());
+    });
+  }
+
+  *#check(): SlicedWork<void> {
+    const { broker } = this.#context;
+    if (!this.#context.isThrottling()) this.#deps.shares.writeNote();
+    const watches = new Map<Subscriber, Watch>();
+    const fullest: Found[] = [];
+    const refusing = new Set(broker.space.refusing);
+    broker.space.refusing.clear();
+    let count = 0;
+    for (const owner of broker.space.holderCount === 0 ? [] : broker.holders()) {
+      count += 1;
+      yield CHECK.steps;
+      const holder = holderOf(owner);
+      if (holder === null || holder.queue.length === 0) continue;
+      const { fill, limit } = this.#fillOf(holder);
+      if (fill < WATCHED_FILL && !refusing.has(holder)) continue;
+      const watch = this.#watchOf(owner, holder, refusing.has(holder) ? 1 : fill);
+      watches.set(owner, watch);
+      yield* this.#enforce(owner, holder, watch);
+      const leftMs = this.#timeLeft(holder, watch, limit);
+      const hasGrown = this.#context.clock.now() - (watch.samples[0]?.at ?? Infinity) >= REPORTED.grownMs;
+      const isDue =
+        watch.state === 'full' ||
+        fill >= REPORTED.fill ||
+        (hasGrown && (leftMs ?? Infinity) < REPORTED.leftMs);
+      if (isDue && isReported(holder, limit))
+        addToTopN(fullest, { owner, fill, limit, leftMs }, (a, b) => a.fill > b.fill, REPORTED.max);
+    }
+    this.#watches = watches;
+    this.reports = fullest.flatMap((found) => this.#reportOf(found));
+    this.#schedule(count);
+  }
+
+  /** Returns the part that the queue has of its nearest limit. A fixed limit is reached if an average message would not fit. */
+  #fillOf(holder: Holder): Pick<Found, 'fill' | 'limit'> {
+    const { space } = this.#context.broker;
+    const { queue } = holder;
+    const size = storedSizeOf(queue);
+    const ofDisk =
+      size >= space.share
+        ? size / Math.max(1, space.share)
+        : size / (size + this.#deps.shares.spaceFor(size));
+    const { messages, bytes, whenFull } = this.#boundsOf(holder);
+    const ofBounds = Math.max(queue.length / messages, (queue.bytes + queue.bytes / queue.length) / bytes);
+    return whenFull === 'refuse' && ofBounds > ofDisk && ofDisk < 1
+      ? { fill: ofBounds, limit: 'setting' }
+      : { fill: ofDisk, limit: 'disk' };
+  }
+
+  #boundsOf({ declared, bounds }: Holder): Holder['bounds'] {
+    return declared === null ? bounds : this.#context.broker.space.boundsOf(declared);
+  }
+
+  #watchOf(owner: Subscriber, { queue }: Holder, fill: number): Watch {
+    const sample = { at: this.#context.clock.now(), length: queue.length, size: storedSizeOf(queue) };
+    const watch = this.#watches.get(owner) ?? { samples: [sample], checkedThrough: null, state: 'growing' };
+    const last = watch.samples.at(-1) ?? sample;
+    if (sample.size < last.size) watch.samples = [sample];
+    else if (sample.at - last.at >= RATE_MS) watch.samples = [last, sample];
+    if (watch.state !== 'dropping')
+      watch.state = fill >= (watch.state === 'full' ? FULL_UNTIL : 1) ? 'full' : 'growing';
+    return watch;
+  }
+
+  #timeLeft(holder: Holder, { samples: [first] }: Watch, limit: Found['limit']): number | null {
+    const { queue } = holder;
+    const size = storedSizeOf(queue);
+    if (first === undefined || size <= first.size) return null;
+    const { messages, bytes } = this.#boundsOf(holder);
+    const left =
+      limit === 'disk'
+        ? this.#deps.shares.spaceFor(size)
+        : Math.min(bytes - queue.bytes, ((messages - queue.length) * size) / queue.length);
+    return Math.ceil((Math.max(0, left) / (size - first.size)) * (this.#context.clock.now() - first.at));
+  }
+
+  *#enforce(owner: Subscriber, holder: Holder, watch: Watch): SlicedWork<void> {
+    const context = this.#context;
+    if (dropsAtShare(holder))
+      return watch.state === 'full' ? this.#dropOldest(owner, holder, watch) : undefined;
+    const { queue, declared } = holder;
+    // Dead letters keep the QoS of their first publication.
+    const takesQos0 = declared !== null && !context.broker.queues.deadLetterQueues.has(declared.name);
+    if (!takesQos0 || !context.broker.space.isFull(holder)) return void (watch.checkedThrough = null);
+    const through = queue.next;
+    let from = watch.checkedThrough ?? through;
+    while (from < through && !context.isDraining() && holderOf(owner)?.queue === queue) {
+      const numbers: number[] = [];
+      const end = Math.min(through, from + QOS_0_BATCH);
+      for (
+        let queued = queue.from(from);
+        queued !== null && queued.number < end;
+        queued = queue.from(queued.number + 1)
+      )
+        if (queued.message.qos === 0 && !isKept(owner, queued.number)) numbers.push(queued.number);
+      if (numbers.length > 0) dropMessages(context, { owner, reason: 'full' }, numbers, null);
+      from = end;
+      yield QOS_0_BATCH;
+    }
+    watch.checkedThrough = from;
+  }
+
+  #dropOldest(owner: Subscriber, holder: Holder, watch: Watch): void {
+    const context = this.#context;
+    const kept = Math.max(context.broker.space.share, KEPT_PART * this.#deps.diskSize());
+    let excess = this.#deps.shares.partOfExcess(storedSizeOf(holder.queue) - kept);
+    const dropMore = (): void => {
+      const before = storedSizeOf(holder.queue);
+      const hasDropped =
+        !context.isDraining() &&
+        holderOf(owner)?.queue === holder.queue &&
+        dropsAtShare(holder) &&
+        dropOldestMessages(
+          context,
+          { owner, reason: 'disk' },
+          (_, bytes, length) => storedSizeOf({ bytes, length }) < excess,
+          () => {
+            excess -= Math.max(1, before - storedSizeOf(holder.queue));
+            dropMore();
+          },
+        );
+      watch.state = hasDropped ? 'dropping' : 'full';
+    };
+    dropMore();
+  }
+
+  #reportOf({ owner, limit, leftMs }: Found): BacklogReport[] {
+    const holder = holderOf(owner);
+    if (holder === null) return [];
+    const { declared, queue } = holder;
+    const isFull = this.#watches.get(owner)?.state !== 'growing';
+    return [
+      {
+        ...identify(owner),
+        messages: queue.length,
+        bytes: queue.bytes,
+        limit,
+        server: this.#deps.shares.limitedBy,
+        isFull,
+        leftMs: isFull ? null : leftMs,
+        ...(declared !== null &&
+          this.#context.broker.queues.deadLetterQueues.has(declared.name) && { kind: 'deadLetters' }),
+      },
+    ];
+  }
+}
+
+/** Other problems report drops, and the fixed limits of queues and forwards. */
+const isReported = (holder: Holder, limit: Found['limit']): boolean =>
+  !dropsAtShare(holder) &&
+  (limit === 'disk' || holder.declared === null || isDeadLetterQueue(holder.declared.name));
+
+function identify(owner: Subscriber): Pick<BacklogReport, 'kind' | 'name'> {
+  const { declared } = owner;
+  if (declared?.settings.readers === 'server') return { kind: 'forward', name: declared.name };
+  if (declared !== null)
+    return { kind: declared.terms?.subscription ? 'subscription' : 'queue', name: declared.name };
+  return owner instanceof Group
+    ? { kind: 'shared', name: `$share/${owner.names.group ?? ''}/${owner.names.filter}` }
+    : { kind: 'session', name: owner.clientId };
+}
