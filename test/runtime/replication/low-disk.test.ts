@@ -3,6 +3,7 @@
  * Source: PROTOCOL.md §2 Shrink, Grow.
  */
 import { describe, expect, test } from 'vitest';
+import { ignoringDisk } from '../../../src/verify/simulator/backlogs/planted.ts';
 import { SIM_DISK_SPACE } from '../../../src/verify/simulator/pair/server-settings.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
@@ -18,7 +19,8 @@ async function fillingUp(of: (pair: TestPair) => readonly SimMachine[]): Promise
   unanswered: number;
   sent: number;
 }> {
-  const pair = await TestPair.startProtected();
+  // Otherwise the session's share of the disk would stop the publisher first.
+  const pair = await TestPair.startProtected({ plant: ignoringDisk('both') });
   const consumer = await pair.client('consumer', false).connect();
   await consumer.subscribe('#');
   consumer.disconnect();

@@ -1,4 +1,4 @@
-/** Simple clients for runs without faults. They connect to the primary once, and count what they get. */
+/** Simple clients that don't fail over. They connect to the active server once, and count what they get. */
 import type { ProtocolName } from '../../../base/index.ts';
 import {
   AmqpClient,
@@ -43,7 +43,7 @@ export abstract class ShapeClient {
   protected readonly answered = (): void => void (this.unanswered -= 1);
 
   protected dial(
-    { primary, clock }: SimPair,
+    { primary, secondary, clock }: SimPair,
     protocol: ProtocolName,
     onData: (bytes: Buffer) => void,
   ): ClientSocket {
@@ -51,7 +51,8 @@ export abstract class ShapeClient {
       this.heardAt ??= clock.now();
       onData(bytes);
     };
-    const socket = primary.port.connect({ data, closed: () => void (this.closedAt = clock.now()) }, protocol);
+    const { port } = secondary.port.isOpen ? secondary : primary;
+    const socket = port.connect({ data, closed: () => void (this.closedAt = clock.now()) }, protocol);
     return {
       ...socket,
       send: (bytes) => {
@@ -99,7 +100,9 @@ export class MqttShapeClient extends ShapeClient {
     return this;
   }
 
-  send(topic: string, count: number, bytes: number): this {
+  /** `first`: the number of the first message. */
+  send(topic: string, count: number, bytes: number, first = this.sent): this {
+    this.sent = first;
     this.unanswered += count;
     const packets = Array.from({ length: count }, () => {
       const payload = textOf(this.sent, bytes);

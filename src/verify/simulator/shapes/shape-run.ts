@@ -43,7 +43,8 @@ export class ShapeRun {
   }
 
   get active(): ServerCore {
-    return required(this.pair.primary.server, 'the active server');
+    const { primary, secondary } = this.pair;
+    return required((secondary.port.isOpen ? secondary : primary).server, 'the active server');
   }
 
   mqtt(clientId: string, settings?: ConstructorParameters<typeof MqttShapeClient>[2]): MqttShapeClient {
