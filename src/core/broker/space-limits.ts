@@ -33,6 +33,10 @@ export type Holder = Readonly<{ queue: MessageQueue; bounds: QueueBounds; declar
 export const holderOf = (subscriber: Subscriber): Holder | null =>
   subscriber instanceof Group ? subscriber.durable : subscriber.isDurable ? subscriber : null;
 
+/** A responder can't wait for a temporary queue, so only that queue's own limits and its user's quota apply. */
+export const hasShare = ({ declared }: Holder): boolean =>
+  declared?.terms?.owner === undefined || declared.terms.subscription !== undefined;
+
 /** The operator has chosen to lose its messages, and has given it no size of its own or has let it never hold up publishers. */
 export const dropsAtShare = ({ bounds, declared }: Holder): boolean =>
   bounds.whenFull !== 'refuse' && (bounds.bytes >= NO_LIMIT.bytes || declared?.settings.readers === 'server');
@@ -112,7 +116,8 @@ export class SpaceLimits {
   }
 
   #isAtShare(holder: Holder): boolean {
-    return holder.queue.length > 0 && storedSizeOf(holder.queue) >= this.share && !dropsAtShare(holder);
+    const { queue } = holder;
+    return queue.length > 0 && storedSizeOf(queue) >= this.share && hasShare(holder) && !dropsAtShare(holder);
   }
 
   /** True if a recipient of this message is blocked. Nobody could be told of a message with QoS 0, so that passes. */

@@ -7,6 +7,7 @@ import { addToTopN, isDeadLetterQueue, turnsOf, type Cancel, type SlicedWork } f
 import {
   dropsAtShare,
   Group,
+  hasShare,
   holderOf,
   storedSizeOf,
   type Holder,
@@ -98,7 +99,7 @@ export class BacklogMonitor implements BrokerPlugin {
       count += 1;
       yield CHECK.steps;
       const holder = holderOf(owner);
-      if (holder === null || holder.queue.length === 0) continue;
+      if (holder === null || holder.queue.length === 0 || !hasShare(holder)) continue;
       const { fill, limit } = this.#fillOf(holder);
       if (fill < WATCHED_FILL && !refusing.has(holder)) continue;
       const watch = this.#watchOf(owner, holder, refusing.has(holder) ? 1 : fill);
