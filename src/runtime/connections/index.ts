@@ -15,7 +15,7 @@ export { amqpOptions, type AmqpOptions } from './jms/options.ts';
 export { jmsProtocols } from './jms-protocols.ts';
 export { type StompOptions } from './stomp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
-export { boundsOf, liveBoundsOf, mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
+export { liveBoundsOf, mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
 export {
   type DestinationOwner,
   type DestinationRefusal,

@@ -22,10 +22,10 @@ const NOTE = 'disk capacities';
 type Capacities = Partial<Record<ServerName, number>>;
 
 /** `capacity`: the space that the state and its copy could take. `used`: the size of the state. */
-export type StateSpace = Readonly<{ capacity: number; used: number }>;
+type StateSpace = Readonly<{ capacity: number; used: number }>;
 
 /** `isShort`: its disk is full. */
-export type PeerDisk = Readonly<{ capacity: number; isInSync: boolean; isShort: boolean }>;
+type PeerDisk = Readonly<{ capacity: number; isInSync: boolean; isShort: boolean }>;
 
 export type DiskSharesDeps = Readonly<{
   me: ServerName;

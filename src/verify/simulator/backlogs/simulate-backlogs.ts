@@ -15,7 +15,7 @@ import { SimRandom } from '../time/sim-random.ts';
 import { FORWARD, holderEntries, HOLDERS, type HolderKind } from './holders.ts';
 
 export const NOTHING_DROPPED = 'With default settings, no acknowledged message is dropped.';
-export const OTHERS_FLOW = 'A full backlog refuses only the messages for it, and only while it is full.';
+const OTHERS_FLOW = 'A full backlog refuses only the messages for it, and only while it is full.';
 
 const KIB = 1024;
 const LIVE_TOPIC = 'live';
