@@ -1,7 +1,9 @@
 /** What happens at the limit of each kind of backlog. Source: docs/operate/recovery.md, "A backlog is full". */
 import { expect, test } from 'vitest';
+import { amqpSource } from '../../../src/core/amqp/index.ts';
 import {
   CLIENT_DROP_RULES,
+  DEAD_LETTER_SETTINGS,
   DROP_CHOICES,
   DROP_REASONS,
   CLIENT_DROP_REASONS,
@@ -157,6 +159,18 @@ test('dead letters exceed their limit, and their queue refuses messages until th
   for (const { id } of clerk.received) clerk.dispose(id);
   await pair.run(100);
   expect([await sendUpTo(pair, 1, '$queue/q'), await problemsOf(pair)]).toEqual([1, []]);
+});
+
+test('dead letters stop dropping right after a takeover that must first declare queues', async () => {
+  const pair = await AmqpPair.start({ queues: queuesFrom({ q: { from: ['t'] } }) });
+  await pair.commit(
+    ...['q', 'DLQ.q'].map(
+      (name) => ({ type: 'declareQueue', name, settings: DEAD_LETTER_SETTINGS }) as const,
+    ),
+  );
+  await pair.takeOver('switchover');
+  await pair.run(300);
+  expect(pair.server.broker.queues.get('DLQ.q')?.settings.bounds.whenFull).toBe('refuse');
 });
 
 test('at its share, a queue drops new messages with QoS 0, and keeps the acknowledged ones', async () => {

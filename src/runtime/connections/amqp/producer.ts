@@ -75,6 +75,8 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
   /** The client's last message, if it waits for space in a full queue. */
   #blocked: Readonly<{ delivery: IncomingDelivery; sentAt: number; queue: string; why: Refusal }> | null =
     null;
+  /** A refusal that waits for the outcomes of earlier messages. Later ones get it too, so that none overtakes. */
+  #lateRefusal: Rejection | null = null;
   /** Answers the client's detach when its messages have their outcomes. Reading resumes then, even if the link has ended. */
   #onIdle: (() => void) | null = null;
 
@@ -248,21 +250,25 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
     if (this.#rules.passTransient(submission, delivery.isSettled)) return this.#settle(delivery, null);
     if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
     const sender = host.senderIn(this.#session);
+    const full = this.#lateRefusal ?? context.destinations().whyFull(sender, submission);
     // A refusal that ends the link must follow the outcomes of earlier messages.
-    const mayRefuseNow = this.#uncommitted === 0 || this.link.survivesRejectionOf(delivery);
-    const full = mayRefuseNow ? context.destinations().whyFull(sender, submission) : null;
-    if (full !== null) return this.#blockOrReject(delivery, sentAt, submission, full);
+    const mayRefuseNow =
+      this.#lateRefusal === null && (this.#uncommitted === 0 || this.link.survivesRejectionOf(delivery));
+    if (full !== null && mayRefuseNow) return this.#blockOrReject(delivery, sentAt, submission, full);
+    this.#lateRefusal = full;
     this.#uncommitted += 1;
     host.uncommitted += 1;
     const done = (outcome: SubmitOutcome): void => {
       this.#uncommitted -= 1;
       host.uncommitted -= 1;
+      if (this.#uncommitted === 0) this.#lateRefusal = null;
       if (outcome.type === 'accepted') this.#settle(delivery, null);
       else if (outcome.why === 'full') this.#blockOrReject(delivery, sentAt, submission, outcome);
       else this.#settle(delivery, submitRefusal(outcome));
       this.#answerDetachIfIdle();
     };
-    context.destinations().submit(sender, submission, done, delivery);
+    if (full === null) context.destinations().submit(sender, submission, done, delivery);
+    else context.propose({ type: 'barrier' }, () => done(full));
   }
 
   /**
