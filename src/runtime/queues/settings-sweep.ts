@@ -9,6 +9,8 @@ import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
 
 const SWEEP_MS = 5_000;
+/** After a sweep that had to stop, for example because the queues of the profile were not declared yet. */
+const RETRY_MS = 50;
 const RESOLVE_STEPS = 20;
 
 export type SettingsSweepDeps = Readonly<{
@@ -72,8 +74,13 @@ export class SettingsSweep implements BrokerPlugin {
   *#sweep(checked: WeakSet<DeclaredQueueView>): SlicedWork<void> {
     const context = this.#context;
     const { broker, clock } = context;
+    let pauseMs = SWEEP_MS;
     for (const { name } of broker.queues.all()) {
-      if (checked !== this.#checked || context.isDraining() || context.isOverloaded()) break;
+      if (checked !== this.#checked || context.isDraining()) break;
+      if (context.isOverloaded()) {
+        pauseMs = RETRY_MS;
+        break;
+      }
       const queue = broker.queues.get(name);
       const isDue = queue !== null && !checked.has(queue);
       if (isDue) {
@@ -84,7 +91,7 @@ export class SettingsSweep implements BrokerPlugin {
       yield isDue ? RESOLVE_STEPS : 1;
     }
     if (checked !== this.#checked) return;
-    this.#cancelTimer = clock.after(SWEEP_MS, () => {
+    this.#cancelTimer = clock.after(pauseMs, () => {
       if (this.#deadLetterVersion !== broker.queues.deadLetterQueues.version) void this.#start(true);
       else turnsOf(clock).start(this.#sweep(checked));
     });

@@ -75,6 +75,20 @@ test('a problem names the session and the time that is left, and then the refusa
   expect(await sendUpTo(pair, 5, 'other')).toBe(5);
 });
 
+test('the share also holds for an AMQP sender that always has messages in flight, and knows no rejection', async () => {
+  const pair = await AmqpPair.start();
+  const length = await withAbsentDevice(pair);
+  await limitDisks(pair, 1_000);
+  const client = await pair.connect();
+  const handle = await client.sender('topic://t', { source: amqpSource({}) });
+  for (let sent = 0; sent < 600; sent += 1) {
+    client.send(handle, BODY);
+    await pair.run(1);
+  }
+  expect((await client.answers()).at(-1)).toMatch(/^detach .*resource-limit-exceeded/);
+  expect(length()).toBeLessThan(400);
+});
+
 test('the smaller disk decides even after a restart without its server, but not while it is full', async () => {
   const pair = await AmqpPair.start();
   await limitDisks(pair, 100_000, 1_000);
