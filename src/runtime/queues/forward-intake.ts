@@ -185,6 +185,7 @@ class IntakeBatch {
     const target = this.#targetAt(
       deadLetterQueue === undefined ? content.address : queueAddress(deadLetterQueue),
     );
+    if (deadLetterQueue !== undefined && target?.isAtShare === true) return 'full';
     const obstacle =
       target?.obstacleFor(content) ?? (deadLetterQueue === undefined ? this.#plan(sender, content) : null);
     if (obstacle !== null) return obstacle === 'gone' ? 'unknown' : obstacle;

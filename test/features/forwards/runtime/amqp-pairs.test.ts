@@ -107,6 +107,24 @@ test.each(['sent', 'fetched'])('messages that are too large to be %s become dead
   expect(reasonsIn(how === 'sent' ? branch : office).match(/larger than/g)).toHaveLength(3);
 });
 
+test('fetched dead letters stop at their share of the disk, and go on when there is space', async () => {
+  const sites = new Sites();
+  const branch = await sites.pair('branch');
+  const office = await sites.pair('office', { limits: { sizeMax: 3_000 }, forward: fetchesFrom('branch') });
+  const limitDisks = async (bytes: number): Promise<void> => {
+    for (const { disk } of [office.primary, office.secondary]) disk.limitSpace(bytes);
+    await office.run(4_000);
+  };
+  await limitDisks(4_000_000);
+  for (let round = 0; round < 30; round += 1)
+    await branch.fill('Q', ...Array.from({ length: 20 }, () => large(4_000)));
+  await office.run(10_000);
+  expect(office.lengthOf('DLQ.Q')).toBeLessThan(400);
+  expect(statusOf(office)).toContain('here is full');
+  await limitDisks(40_000_000);
+  await sites.until(() => office.lengthOf('DLQ.Q') === 600 && branch.lengthOf('Q') === 0);
+});
+
 test.each([
   ['both send', sendsTo('b'), sendsTo('a')],
   ['both fetch', fetchesFrom('b'), fetchesFrom('a')],

@@ -11,8 +11,10 @@ import type { ForwardLinkDeps } from '../forward-link.ts';
 /** A size counts for at least this many messages. */
 const RECENT = 1_000;
 
+type Queues = Pick<Broker, 'queues' | 'groups' | 'space'>;
+
 export class FetchSpace {
-  readonly #broker: Pick<Broker, 'queues'>;
+  readonly #broker: Queues;
   readonly #metadata: ForwardLinkDeps['metadata'];
   readonly #queue: string;
   #awaited: StoredForwardState['awaited'];
@@ -22,7 +24,7 @@ export class FetchSpace {
   #count = 0;
   #awaitedAt = 0;
 
-  constructor(broker: Pick<Broker, 'queues'>, metadata: ForwardLinkDeps['metadata'], queue: string) {
+  constructor(broker: Queues, metadata: ForwardLinkDeps['metadata'], queue: string) {
     const { bytes = 0, length = 0 } = broker.queues.get(queue)?.queue ?? {};
     this.#broker = broker;
     this.#metadata = metadata;
@@ -75,6 +77,8 @@ export class FetchSpace {
   #fitting(name: string, size: number): number {
     const found = this.#broker.queues.get(name);
     if (found === null) return Infinity;
+    const group = this.#broker.groups.queue(name);
+    if (group !== null && this.#broker.space.isBlocked(group)) return 0;
     const [{ queue }, { bounds }] = [found, found.settings];
     const bySize = Math.floor((bounds.bytes - queue.bytes) / Math.min(Math.max(size, 1), bounds.bytes));
     return Math.min(bounds.messages - queue.length, bySize);
