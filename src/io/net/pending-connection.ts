@@ -3,6 +3,7 @@
  * out about the client. There is a timeout, and an error closes only this connection.
  */
 import { isIPv6, type Socket } from 'node:net';
+import { isLoopbackHost } from '../../base/index.ts';
 import type { StreamRoute } from '../../ports/index.ts';
 import type { HandshakeErrorCode } from './errors.ts';
 import { shortAddress, type IpEndpoint } from './proxy/proxy-header.ts';
@@ -28,7 +29,7 @@ export class PendingConnection implements StreamRoute {
     this.socket = socket;
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
     this.remote = endpointText({ address: remoteAddress, port: remotePort });
-    this.isRemote = !/^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
+    this.isRemote = !isLoopbackHost(remoteAddress);
     this.#onError = onError;
   }
 
