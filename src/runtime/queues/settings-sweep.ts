@@ -9,8 +9,6 @@ import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
 
 const SWEEP_MS = 5_000;
-/** After a sweep that had to stop, for example because the queues of the profile were not declared yet. */
-const RETRY_MS = 50;
 const RESOLVE_STEPS = 20;
 
 export type SettingsSweepDeps = Readonly<{
@@ -74,11 +72,10 @@ export class SettingsSweep implements BrokerPlugin {
   *#sweep(checked: WeakSet<DeclaredQueueView>): SlicedWork<void> {
     const context = this.#context;
     const { broker, clock } = context;
-    let pauseMs = SWEEP_MS;
     for (const { name } of broker.queues.all()) {
-      if (checked !== this.#checked || context.isDraining()) break;
+      if (checked !== this.#checked) return;
       if (context.isOverloaded()) {
-        pauseMs = RETRY_MS;
+        context.throttled.add(this.#resume);
         break;
       }
       const queue = broker.queues.get(name);
@@ -91,7 +88,8 @@ export class SettingsSweep implements BrokerPlugin {
       yield isDue ? RESOLVE_STEPS : 1;
     }
     if (checked !== this.#checked) return;
-    this.#cancelTimer = clock.after(pauseMs, () => {
+    this.#cancelTimer?.();
+    this.#cancelTimer = clock.after(SWEEP_MS, () => {
       if (this.#deadLetterVersion !== broker.queues.deadLetterQueues.version) void this.#start(true);
       else turnsOf(clock).start(this.#sweep(checked));
     });
@@ -100,6 +98,12 @@ export class SettingsSweep implements BrokerPlugin {
       if (checked === this.#checked) this.#answerCallers();
     });
   }
+
+  /** Comes before the clients that have waited, so that their messages meet the new settings. */
+  readonly #resume = (): void => {
+    this.#context.throttled.delete(this.#resume);
+    if (this.#checked !== null) turnsOf(this.#context.clock).start(this.#sweep(this.#checked));
+  };
 
   #check(queue: DeclaredQueueView): void {
     const { resolver, isInProfile } = this.#deps;

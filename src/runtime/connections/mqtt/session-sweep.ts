@@ -14,11 +14,9 @@ import { boundsOf, type MqttOptions } from './options.ts';
 /** Checking a session is a part of a step, and changing it takes an operation. */
 const STEPS = { checked: 0.2, changed: 3 } as const;
 
-const THROTTLED_RETRY_MS = 100;
-
 export type SessionSweepDeps = Pick<
   ConnectionContext,
-  'broker' | 'clock' | 'pairClock' | 'log' | 'propose' | 'isThrottling' | 'isCurrent'
+  'broker' | 'clock' | 'pairClock' | 'log' | 'propose' | 'isThrottling' | 'throttled' | 'isCurrent'
 > &
   Readonly<{
     options: MqttOptions;
@@ -54,13 +52,20 @@ export class SessionSweep {
   }
 
   #proceed(sessions: Iterator<Session>, shortened: number): void {
-    const { clock } = this.#deps;
+    const { clock, throttled } = this.#deps;
     this.#cancel?.();
-    let cancelRetry: Cancel | undefined;
-    const cancelWork = turnsOf(clock).start(this.#checkAll(sessions, shortened), (soFar) => {
-      if (soFar !== null) cancelRetry = clock.after(THROTTLED_RETRY_MS, () => this.#proceed(sessions, soFar));
+    let soFar = shortened;
+    // It comes before the clients that have waited, so that their messages meet the new limits.
+    const resume = (): void => this.#proceed(sessions, soFar);
+    const cancelWork = turnsOf(clock).start(this.#checkAll(sessions, shortened), (count) => {
+      if (count === null) return;
+      soFar = count;
+      throttled.add(resume);
     });
-    this.#cancel = () => [cancelWork, cancelRetry].forEach((cancel) => cancel?.());
+    this.#cancel = () => {
+      cancelWork();
+      throttled.delete(resume);
+    };
   }
 
   /** Returns null at the end. If it has to wait, it returns the number of sessions that were shortened so far. */
