@@ -6,12 +6,15 @@
 import { watch } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { IClientOptions, MqttClient } from 'mqtt';
 import { expect, test } from 'vitest';
 import { SERVERS, type ServerName } from '../../src/base/index.ts';
 import { CURRENT_FORMATS, LAST_RELEASE_FORMATS } from '../../src/core/pair/index.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { freePort } from '../support/free-ports.ts';
 import { LAST_VERSION } from '../support/processes/releases.ts';
 import { formatsOf } from './stores/contents.ts';
-import { everythingIn, expectFormats } from './stores/open.ts';
+import { everythingIn, expectEqualStores, expectFormats } from './stores/open.ts';
 import { UpgradingPair } from './upgrading-pair.ts';
 
 const HOLD = `store.keepCompatibleWith=${LAST_VERSION}`;
@@ -47,6 +50,46 @@ for (const old of SERVERS)
       await stage.expectNothingLost();
     },
   );
+
+test('full sessions, forwards and dead letters leave equal stores, whichever release is active', async ({
+  skip,
+}) => {
+  const forward = { from: 'office', to: `mqtt://127.0.0.1:${await freePort()}`, limits: { messagesMax: 3 } };
+  const stage =
+    (await UpgradingPair.create([
+      'mqtt.queueMessagesMax=3',
+      'queues={ orders: {}, latest: { messagesMax: 3, whenFull: dropOldest } }',
+      'queueSettings={ "DLQ.*": { messagesMax: 3 } }',
+      `forwards=${JSON.stringify({ office: forward })}`,
+    ])) ?? skip();
+  const { pair } = stage;
+  stage.install('secondary', 'last');
+  await pair.startBoth();
+  const client = async (options: IClientOptions): Promise<MqttClient> => {
+    const one = connect(pair, { protocolVersion: 5, ...options });
+    await connected(one);
+    return one;
+  };
+  const refusals: Record<ServerName, string[]> = { primary: [], secondary: [] };
+  for (const name of ['secondary', 'primary', 'secondary'] as const) {
+    if ((await pair.waitUntilProtected()).active !== name) await stage.switchTo(name);
+    const device = await client({ clientId: `device of ${name}`, clean: false, protocolVersion: 4 });
+    await device.subscribeAsync('plant', { qos: 1 });
+    await device.endAsync();
+    const worker = await client({ customHandleAcks: (_topic, _payload, _packet, answer) => answer(0x80) });
+    await worker.subscribeAsync('$queue/orders', { qos: 1 });
+    const publisher = await client({
+      will: { topic: 'plant', payload: Buffer.from('gone'), qos: 1, retain: false },
+    });
+    for (const topic of ['plant', 'office', '$queue/orders', '$queue/latest'])
+      for (const qos of [1, 1, 1, 1, 1, 0, 1] as const)
+        await publisher.publishAsync(topic, 'x', { qos }).catch(() => refusals[name].push(topic));
+    await Promise.all([publisher.endAsync(true), worker.endAsync()]);
+  }
+  expect(new Set(refusals.primary)).toEqual(new Set(['plant', 'office', '$queue/orders']));
+  await expectFormats(pair, LAST_RELEASE_FORMATS);
+  await expectEqualStores(pair);
+});
 
 /** Kills these servers as soon as the active server has recorded the current format. */
 async function killAtStep(

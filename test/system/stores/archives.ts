@@ -15,6 +15,7 @@ const PARTS = [
   'stomp',
   'grants',
   'xa',
+  'limits',
 ] as const;
 type Part = (typeof PARTS)[number];
 
@@ -44,7 +45,7 @@ export const ARCHIVES: readonly Archive[] = [
   { name: '25abd09', release: '0.7.0', format: 6, parts: upTo('grants') },
   { name: 'format-7', release: null, format: 7, parts: upTo('xa') },
   { name: '5e4ba37f', release: '0.8.0', format: 7, parts: upTo('xa') },
-  { name: 'format-8', release: null, format: 8, parts: upTo('xa') },
+  { name: 'format-8', release: null, format: 8, parts: upTo('limits') },
 ];
 
 export function archiveOf(nameOrRelease: string): Archive {

@@ -19,6 +19,7 @@ import {
   RULES,
   USER,
 } from './contents.ts';
+import { expectLimits } from './limit-contents.ts';
 import { expectEqualStores, expectFormats, readFrom, readKilledStore } from './open.ts';
 import { GRANTS, readStomp, STOMP_GETS } from './stomp-contents.ts';
 import { expectXa } from './xa-contents.ts';
@@ -84,6 +85,7 @@ export async function expectWhole(
   }
   if (parts.includes('amqp')) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
   if (parts.includes('xa')) await expectXa(pair, active, openwire[active]);
+  if (parts.includes('limits')) await expectLimits(pair, active);
   if (parts.includes('stomp')) expect(await readStomp(stomp[active])).toEqual(STOMP_GETS);
   if (parts.includes('grants')) {
     const { output } = await pair.run('operator list --on', active);

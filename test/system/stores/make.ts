@@ -11,6 +11,7 @@ import { LAST_RELEASE, releasedProgram } from '../../support/processes/releases.
 import { addListeners, fillAmqp } from './amqp-contents.ts';
 import { fillBackoff } from './backoff-contents.ts';
 import { fill, FORWARD, QUEUE, QUEUE_FORWARD, SETTINGS } from './contents.ts';
+import { fillLimits } from './limit-contents.ts';
 import { fillGrants, fillStomp } from './stomp-contents.ts';
 import { fillXa } from './xa-contents.ts';
 
@@ -38,6 +39,7 @@ try {
   await fillStomp(stomp[active]);
   await fillGrants(pair, active);
   await fillXa(pair, active, openwire[active]);
+  if (name !== LAST_RELEASE) await fillLimits(pair, active);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   await pair.waitForState(passive, 'STANDALONE');
