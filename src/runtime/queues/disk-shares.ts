@@ -43,6 +43,8 @@ export class DiskShares {
   readonly #deps: DiskSharesDeps;
   /** The last report that counts; null if there was none since this process started. */
   #peerCapacity: number | null = null;
+  /** The highest report of a disk that was not full. */
+  #peerPeak: number | null = null;
   #noted: Capacities = {};
 
   constructor(deps: DiskSharesDeps) {
@@ -70,10 +72,7 @@ export class DiskShares {
   update(): void {
     const { broker, own, peer } = this.#deps;
     const [space, report] = [own(), peer()];
-    // The pair continues without a server whose disk is full. One that is joining may have two copies at the moment.
-    if (report?.isShort === true) this.#peerCapacity = Infinity;
-    else if (report !== null)
-      this.#peerCapacity = report.isInSync ? report.capacity : Math.max(this.#ofPeer, report.capacity);
+    if (report !== null) this.#onReport(report);
     if (space === null) return;
     const { capacity, used } = space;
     const left = Math.min(capacity, this.#ofPeer) / COPIES - used;
@@ -96,6 +95,14 @@ export class DiskShares {
     if (!differ(next[me], this.#noted[me]) && !differ(next[peer], this.#noted[peer])) return;
     this.#noted = next;
     metadata.write(NOTE, isNeeded ? JSON.stringify(next) : '', null, () => undefined);
+  }
+
+  #onReport({ capacity, isInSync, isShort }: PeerDisk): void {
+    // The pair continues without a server whose disk is full, and keeps the state small enough for what it had before.
+    if (isShort) return void (this.#peerCapacity = this.#peerPeak);
+    this.#peerPeak = Math.max(this.#peerPeak ?? 0, capacity);
+    // One that is joining may have two copies at the moment.
+    this.#peerCapacity = isInSync ? capacity : Math.max(this.#ofPeer, capacity);
   }
 
   get #ofPeer(): number {

@@ -89,7 +89,7 @@ test('the share also holds for an AMQP sender that always has messages in flight
   expect(length()).toBeLessThan(400);
 });
 
-test('the smaller disk decides even after a restart without its server, but not while it is full', async () => {
+test('the smaller disk decides even after a restart without its server, and while other files fill it', async () => {
   const pair = await AmqpPair.start();
   await limitDisks(pair, 100_000, 1_000);
   const share = (): number => Math.round(pair.server.broker.space.share / (1_000 * KIB));
@@ -105,7 +105,7 @@ test('the smaller disk decides even after a restart without its server, but not 
   await pair.waitForStates('ACTIVE/PASSIVE');
   pair.secondary.disk.limitSpace(50 * KIB);
   await pair.run(4_000);
-  expect(share()).toBeGreaterThan(100);
+  expect(share()).toBe(2);
 });
 
 test('with dropOldest, a session loses its oldest messages at its share, and publishers go on', async () => {
