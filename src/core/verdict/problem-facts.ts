@@ -150,7 +150,9 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
   if (active !== undefined) yield* missingListener(active, pair[otherServer(active.server)]);
   if (active !== undefined) yield* memoryFacts(active);
   yield* backlogFacts(active?.backlogs);
-  yield* sessionQueueFacts(active?.sessionQueues);
+  // The problem of a backlog says more about the longest sessions.
+  if (!active?.backlogs?.some(({ kind }) => kind === 'session'))
+    yield* sessionQueueFacts(active?.sessionQueues);
   yield* limitFacts(active?.limits);
   yield* branchFacts(active?.xaBranches, active?.pairTime ?? now);
   yield* profileFacts(both);

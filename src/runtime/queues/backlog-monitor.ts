@@ -24,8 +24,8 @@ const CHECK = { ms: 1_000, msPerQueue: 0.1, steps: 0.2 } as const;
 const WATCHED_FILL = 1 / 10;
 /** It is reported if it is half full, or if it has grown for a while at a rate that fills it within a day. */
 const REPORTED = { fill: 1 / 2, leftMs: 86_400_000, grownMs: 60_000, max: 5 } as const;
-/** The share changes a little with each checkpoint, so a queue counts as full until it is below this part of it. */
-const FULL_UNTIL = 0.75;
+/** The share changes with each checkpoint. So after a refusal, a queue counts as full for this long, unless it shrinks to this part. */
+const FULL_UNTIL = { ms: 60_000, fill: 0.75 } as const;
 /** The rate of growth is that of the last one or two periods of this length. */
 const RATE_MS = 3_600_000;
 /** If other files fill the disk, a queue that drops its oldest messages keeps this part of it. */
@@ -36,6 +36,7 @@ type Sample = Readonly<{ at: number; length: number; size: number }>;
 
 /** `checkedThrough`: while it is full, the number of its first message that may be new; otherwise null. */
 type Watch = {
+  fullAt: number;
   samples: readonly Sample[];
   checkedThrough: number | null;
   state: 'growing' | 'full' | 'dropping';
@@ -141,12 +142,18 @@ export class BacklogMonitor implements BrokerPlugin {
 
   #watchOf(owner: Subscriber, { queue }: Holder, fill: number): Watch {
     const sample = { at: this.#context.clock.now(), length: queue.length, size: storedSizeOf(queue) };
-    const watch = this.#watches.get(owner) ?? { samples: [sample], checkedThrough: null, state: 'growing' };
+    const watch = this.#watches.get(owner) ?? {
+      samples: [sample],
+      checkedThrough: null,
+      fullAt: -Infinity,
+      state: 'growing',
+    };
     const last = watch.samples.at(-1) ?? sample;
     if (sample.size < last.size) watch.samples = [sample];
     else if (sample.at - last.at >= RATE_MS) watch.samples = [last, sample];
-    if (watch.state !== 'dropping')
-      watch.state = fill >= (watch.state === 'full' ? FULL_UNTIL : 1) ? 'full' : 'growing';
+    if (fill >= 1) watch.fullAt = sample.at;
+    const isFull = fill >= FULL_UNTIL.fill && sample.at - watch.fullAt < FULL_UNTIL.ms;
+    if (watch.state !== 'dropping') watch.state = isFull ? 'full' : 'growing';
     return watch;
   }
 
@@ -170,6 +177,7 @@ export class BacklogMonitor implements BrokerPlugin {
     // Dead letters keep the QoS of their first publication.
     const takesQos0 = declared !== null && !context.broker.queues.deadLetterQueues.has(declared.name);
     if (!takesQos0 || !context.broker.space.isFull(holder)) return void (watch.checkedThrough = null);
+    const reason = storedSizeOf(queue) >= context.broker.space.share ? 'disk' : 'full';
     const through = queue.next;
     let from = watch.checkedThrough ?? through;
     while (from < through && !context.isDraining() && holderOf(owner)?.queue === queue) {
@@ -181,7 +189,7 @@ export class BacklogMonitor implements BrokerPlugin {
         queued = queue.from(queued.number + 1)
       )
         if (queued.message.qos === 0 && !isKept(owner, queued.number)) numbers.push(queued.number);
-      if (numbers.length > 0) dropMessages(context, { owner, reason: 'full' }, numbers, null);
+      if (numbers.length > 0) dropMessages(context, { owner, reason }, numbers, null);
       from = end;
       yield QOS_0_BATCH;
     }

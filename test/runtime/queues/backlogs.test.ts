@@ -199,7 +199,7 @@ test('at its share, a queue drops new messages with QoS 0, and keeps the acknowl
   await pair.run(2_000);
   await pair.commit(...Array.from({ length: 10 }, () => publish('t', BODY, { qos: 0 })));
   await pair.run(2_000);
-  expect([pair.lengthOf('q'), pair.server.drops.of('q').full]).toEqual([sent + 20, 10]);
+  expect([pair.lengthOf('q'), pair.server.drops.of('q').disk]).toEqual([sent + 20, 10]);
 });
 
 test('a consumer of a topic that falls too far behind is disconnected with the reason, and has no gap', async () => {

@@ -29,7 +29,7 @@ export const QUEUE_DROP_RULES: Readonly<Record<DropReason, DropRule>> = {
     'policy',
     'unacknowledged',
   ),
-  disk: rule('Such a queue had reached its share of the disk.', 'policy'),
+  disk: rule('The same, because the queue had reached its share of the disk.', 'policy', 'unacknowledged'),
   expired: rule('Its expiry or the `timeToLive` of its queue had passed.', 'expiry'),
   age: rule('It was older than `limits.ageMax` of its forward.', 'expiry'),
   purged: rule(
