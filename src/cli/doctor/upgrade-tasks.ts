@@ -87,6 +87,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
+    condition: 'queued messages take more than a third of a disk',
+    todo: 'Let them drain, or add space. Backlogs now leave room for a second copy of the store.',
+    concerns: null,
+  },
+  {
+    when: 'before',
     condition: 'senders set `JMSXUserID` themselves, or subscribers must not see who has published',
     todo: 'Write `access.jmsxUserId: sender` in both profiles. It is now their login, which MQTT 5 subscribers get as a user property.',
     concerns: getsDefault('access.jmsxUserId'),
