@@ -20,7 +20,7 @@ test.runIf(canMount)(
       'journal.retain=4 MiB',
       'mqtt.pendingSizeMax=1 MiB',
     ]);
-    await smallDisks(pair, DISK_MB);
+    const disks = await smallDisks(pair, DISK_MB);
     const { active, passive } = await pair.startBoth();
     const client = (clientId: string): MqttClient => {
       const properties = { sessionExpiryInterval: 3_600 };
@@ -66,9 +66,10 @@ test.runIf(canMount)(
 
     pair.server(active).kill('SIGKILL');
     await pair.waitForState(passive, 'STANDALONE');
-    // The journal then no longer has what the other server has missed.
     for (let n = 0; n < 400; n += 1) expect(await publish('live')).toBe(true);
     while (await publish('absent'));
+    // The journal then no longer has what the other server has missed.
+    await expect.poll(() => disks.journalBytes(passive)).toBeLessThan(300 * MESSAGE_BYTES);
     const returned = pair.start(active);
     await returned.line(/full synchronisation/i);
     await pair.waitUntilProtected();

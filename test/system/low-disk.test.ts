@@ -18,12 +18,13 @@ const BACKLOG_MB = 25;
 const MESSAGE_BYTES = 50_000;
 /** Maximum number of unacknowledged messages. */
 const WINDOW = 20;
+const SETTINGS = ['log.file=', 'journal.segmentSize=4 MiB', 'mqtt.pendingSizeMax=1 MiB'];
 
 type Full = Readonly<{ pair: PairUnderTest; disks: SmallDisks; publisher: Publisher }>;
 
 /** An offline client has many messages, and other files have taken the rest of both disks. */
 async function full(): Promise<Full> {
-  const pair = await freshPair(['log.file=', 'journal.segmentSize=4 MiB', 'mqtt.pendingSizeMax=1 MiB']);
+  const pair = await freshPair([...SETTINGS, 'journal.retain=4 MiB']);
   const disks = await smallDisks(pair, DISK_MB);
   await pair.startBoth();
   const subscriber = await Subscriber.subscribe(pair);
@@ -34,6 +35,9 @@ async function full(): Promise<Full> {
   await publishes(publisher, () => publisher.sent * MESSAGE_BYTES >= BACKLOG_MB * MB);
   await publisher.finish();
   const fill = async (name: 'primary' | 'secondary'): Promise<void> => {
+    // A server stops if another program takes the space that a running checkpoint needs.
+    await expect.poll(() => disks.journalBytes(name)).toBeLessThan(13 * MB);
+    expect(disks.journalBytes(name)).toBeGreaterThan(0);
     while (!pair.server(name).lines.some((line) => line.includes('[LS_ROOM_SHORT]'))) {
       const spare = (await disks.free(name)) - 11 * MB;
       if (spare > 0) await appendFile(`${disks.seen(name)}/foreign`, Buffer.alloc(spare));
@@ -117,7 +121,7 @@ test.runIf(canMount)(
   'the disk of the active alone is full: publishers go on at the other server after a minute, and both are named again when there is room (Yield, Shrink)',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair(['log.file=', 'journal.segmentSize=4 MiB', 'mqtt.pendingSizeMax=1 MiB']);
+    const pair = await freshPair(SETTINGS);
     const disks = await smallDisks(pair, DISK_MB);
     const { active, passive } = await pair.startBoth();
     const foreign = `${disks.seen(active)}/foreign`;

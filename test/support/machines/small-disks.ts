@@ -4,6 +4,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync, statSync } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { onTestFinished } from 'vitest';
 import type { ServerName } from '../../../src/base/index.ts';
@@ -14,6 +15,8 @@ export const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 export type SmallDisks = Readonly<{
   /** Free bytes on this server's disk. */
   free: (name: ServerName) => Promise<number>;
+  /** The size of this server's journal. It shrinks after a checkpoint. */
+  journalBytes: (name: ServerName) => number;
   /** The path under which the test finds the files of the server's disk. */
   seen: (name: ServerName) => string;
 }>;
@@ -48,6 +51,13 @@ export async function smallDisks(
       const { bavail, bsize } = await statfs(seen(name));
       return bavail * bsize;
     },
+    journalBytes: (name) =>
+      readdirSync(seen(name), { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('.seg'))
+        .reduce(
+          (sum, file) => sum + (statSync(`${seen(name)}/${file}`, { throwIfNoEntry: false })?.size ?? 0),
+          0,
+        ),
     seen,
   };
 }
