@@ -36,7 +36,7 @@ import { SortedMap, type Op } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
-import { refusedConsumers } from '../doctor/refused-consumers.ts';
+import { refusedConsumers, unsubscribedSessions } from '../doctor/refused-consumers.ts';
 import { literalWarning, RuleChecks } from '../doctor/rule-checks.ts';
 import { accessApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
@@ -236,8 +236,11 @@ async function warningOf(
   if (stored.type === 'addUser' || stored.type === 'joinGroup') return turns.run(checks.ofUser(stored.name));
   if (stored.type !== 'addRule' || typed.type !== 'addRule') return null;
   // The consumers come first, because they are about to be disconnected.
-  const why =
-    (await turns.run(refusedConsumers(server, stored.rule))) ?? (await turns.run(checks.ofRule(stored.rule)));
+  const refused = [
+    await turns.run(refusedConsumers(server, stored.rule)),
+    await turns.run(unsubscribedSessions(server, stored.rule)),
+  ].filter((text) => text !== null);
+  const why = refused.length > 0 ? refused.join('; ') : await turns.run(checks.ofRule(stored.rule));
   // Each rule of a file would wait for the timeout.
   if (
     why !== null ||
