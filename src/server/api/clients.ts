@@ -17,6 +17,7 @@ import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
 import { searchClients, CLIENT_SORTS } from '../clients/client-search.ts';
+import { DeletedMessages } from '../clients/deleted-messages.ts';
 import {
   connectionOf,
   countAwayAmqpClients,
@@ -315,7 +316,7 @@ async function end(server: Server, named: NamedClient): Ended {
     );
   const prepared = refuseIfPrepared(server.broker, 'amqp' in session ? session.amqp.durables : []);
   if (prepared !== null) return prepared;
-  const messages = session.queue.length;
+  const messages = new DeletedMessages(server.broker).add(session);
   if (!(await endAndCommit(server, [session]))) return unconfirmedResult();
   server.log.write({
     level: 'info',
@@ -359,6 +360,7 @@ async function purge(
   const { connections, log } = server;
   let [sessions, messages, queues] = [0, 0, 0];
   let found: ListedClient[] = [];
+  const deleted = new DeletedMessages(server.broker);
   const endFound = async (): Promise<boolean> => {
     // A client may have reconnected in the meantime.
     const away = found.filter(({ clientId, amqp }) =>
@@ -369,7 +371,7 @@ async function purge(
     );
     [found, queues] = [[], 0];
     sessions += away.length;
-    messages += away.reduce((sum, { queue }) => sum + queue.length, 0);
+    messages += away.reduce((sum, client) => sum + deleted.add(client), 0);
     return isTrial || away.length === 0 || endAndCommit(server, away);
   };
   for await (const { session } of unusedSessions(server, unusedForMs, null)) {

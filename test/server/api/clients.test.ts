@@ -26,11 +26,15 @@ class Operator {
   }
 
   /** Sessions of clients that have disconnected. */
-  async leave(...clientIds: readonly string[]): Promise<void> {
+  leave(...clientIds: readonly string[]): Promise<void> {
+    return this.leaveFilter('t', ...clientIds);
+  }
+
+  async leaveFilter(filter: string, ...clientIds: readonly string[]): Promise<void> {
     await this.server.connections.open();
     for (const clientId of clientIds) {
       const client = this.server.connected(clientId, { isDurable: true });
-      client.send(subscribePacket(1, 't'));
+      client.send(subscribePacket(1, filter));
       this.server.proposals.commit();
       client.send(disconnectPacket());
     }
@@ -260,6 +264,19 @@ test('those that nobody has used for long are listed, counted and ended; others 
   expect(await names(ALL)).toEqual(['old-1', 'old-2', 'new', 'here']);
   expect(await purge(false)).toEqual({ kind: 'done', sessions: 2, messages: 2 });
   expect(await names(ALL)).toEqual(['new', 'here']);
+});
+
+test('the backlog of a shared subscription counts as deleted with its last member', async () => {
+  const operator = new Operator();
+  await operator.leaveFilter('$share/g/t', 'a', 'b', 'c');
+  operator.server.connected('here').send(publishPacket('t', 'm', 1));
+  operator.server.proposals.commit();
+  await operator.server.clock.run(10);
+  const deleted = async (body: object): Promise<unknown> =>
+    (await operator.done(operator.ordered.request('POST /clients', body))).messages;
+  expect(await deleted({ type: 'purge', unusedForMs: 1, isTrial: true })).toBe(1);
+  expect(await deleted({ type: 'end', clientId: 'a' })).toBe(0);
+  expect(await deleted({ type: 'purge', unusedForMs: 1, isTrial: false })).toBe(1);
 });
 
 test('a session is ended even if its client is connected: the client is disconnected and gets a new one', async () => {
