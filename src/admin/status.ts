@@ -73,6 +73,7 @@ export type ServerStatus = ReportedStatus &
     moreQueues?: MoreQueues;
     dropAccounts?: readonly DropAccount[];
     backlogs?: readonly BacklogReport[];
+    moreBacklogs?: number;
     sessionQueues?: SessionQueuesReport;
     /** Absent once the pair has the current format. */
     upgrade?: UpgradeReport;

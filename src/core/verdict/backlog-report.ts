@@ -18,10 +18,12 @@ export const BACKLOG_KINDS = [
 ] as const;
 export const BACKLOG_LIMITS = ['disk', 'setting'] as const;
 
-/** `name`: that of the queue, or a client ID. `server`: the one whose disk decides. `leftMs`: null if it is full or not growing. */
+/** `name`: that of the queue or subscription, or a client ID. `clientId`: that of a durable subscription.
+ * `server`: the one whose disk decides. `leftMs`: null if it is full or not growing. */
 export type BacklogReport = Readonly<{
   kind: (typeof BACKLOG_KINDS)[number];
   name: string;
+  clientId?: string | undefined;
   messages: number;
   bytes: number;
   limit: (typeof BACKLOG_LIMITS)[number];
@@ -37,6 +39,7 @@ export const backlogFacts = (reports: readonly BacklogReport[] = []): BacklogFac
 
 /** A client ID can have 64 KiB. */
 const NAME_MAX = 200;
+const quoted = (name: string): string => JSON.stringify(visibleText(name.slice(0, NAME_MAX)));
 
 /** `refused`: what is refused when it is full. `setting`: where its fixed limit is set. */
 type Words = Readonly<{ what: string; refused?: string; todo: string; setting: string; command: string }>;
@@ -59,11 +62,12 @@ function wordsFor({ kind, name }: BacklogReport): Words {
         what: 'shared subscription',
         todo: 'let its members connect and read, or end their sessions with `lockstep clients end`',
         setting: SESSION_LIMITS,
-        command: 'lockstep clients list --all',
+        command: 'lockstep queue list --shared',
       };
     case 'subscription':
       return {
         ...queue,
+        command: 'lockstep clients list --sort longest',
         what: 'durable subscription',
         todo: 'let its client connect and read, or delete it with `lockstep clients unsubscribe`',
       };
@@ -84,7 +88,7 @@ function wordsFor({ kind, name }: BacklogReport): Words {
       };
     case 'forward':
       return {
-        what: 'queue',
+        what: 'forward',
         todo: 'let the forward reach the other system, or remove it from the profile and run `lockstep forward end`',
         setting: 'its limits',
         command: 'lockstep forward list',
@@ -95,8 +99,9 @@ function wordsFor({ kind, name }: BacklogReport): Words {
 export function backlogWording({ backlog }: BacklogFact) {
   const { messages, bytes, limit, server, isFull, leftMs } = backlog;
   const { what, refused = 'new messages for it', todo, setting, command } = wordsFor(backlog);
-  const name = visibleText(backlog.name.slice(0, NAME_MAX));
-  const subject = `Backlog of the ${what} ${JSON.stringify(name)}`;
+  const name = backlog.kind === 'forward' ? backlog.name.replace(FORWARD, '') : backlog.name;
+  const client = backlog.clientId === undefined ? '' : ` of the client ${quoted(backlog.clientId)}`;
+  const subject = `Backlog of the ${what} ${quoted(name)}${client}`;
   const size = `${countWithNoun(messages, 'message')} (${bytesText(bytes)})`;
   const end = limit === 'disk' ? `its share of the ${server}'s disk` : 'its limit';
   const outlook =

@@ -74,6 +74,7 @@ export type ProblemStatus = ReportedStatus &
     dropAccounts?: Listed<DropAccount>;
     sessionQueues?: SessionQueuesReport | undefined;
     backlogs?: Listed<BacklogReport>;
+    moreBacklogs?: number | undefined;
     upgrade?: UpgradeReport | undefined;
     services?: Listed<{
       name: string;

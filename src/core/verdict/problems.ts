@@ -97,7 +97,10 @@ const rankOf = ({ subject, severity, holdsMessages }: Problem): number =>
   4 * Number(severity === 'critical') + 2 * Number(subject === PAIR_SUBJECT) + Number(holdsMessages);
 
 export const unlistedProblems = ({ primary, secondary }: Statuses): number =>
-  (primary?.moreQueues?.problems ?? 0) + (secondary?.moreQueues?.problems ?? 0);
+  [primary, secondary].reduce(
+    (sum, one) => sum + (one?.moreQueues?.problems ?? 0) + (one?.moreBacklogs ?? 0),
+    0,
+  );
 
 function flowOf(
   pair: Statuses & Readonly<{ verdict: DatedVerdict }>,

@@ -88,3 +88,7 @@ export const localSubscriptionName = (name: SubscriptionName): string =>
 export const selectorOf = (text: string | null): string | null => (text?.trim() === '' ? null : text);
 
 const escaped = (text: string): string => text.replace(/[%#/+\p{Cc}]/gu, encodeURIComponent);
+
+/** The client ID under which operators find a durable subscription. A global one has none, so it is the name of its queue. */
+export const subscriberOf = ({ name, terms }: Pick<DeclaredQueue, 'name' | 'terms'>): string =>
+  terms?.subscription?.isGlobal === true ? name : (terms?.owner?.container ?? name);

@@ -1,6 +1,6 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
-export { DROP_ACCOUNTS, dropAccountOf } from './client-queues.ts';
+export { DROP_ACCOUNTS, dropAccountOf, subscriberOf } from './client-queues.ts';
 export { SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
 export { profileQueues, queuesFrom } from './stored-settings.ts';

@@ -239,7 +239,8 @@ export const statusEndpoint = endpoint({
     backlogs: listOf(
       z.object({
         kind: z.enum(BACKLOG_KINDS),
-        name: z.string().describe('The name of the queue, or the client ID of the session.'),
+        name: z.string().describe('The name of the queue or subscription, or the client ID of the session.'),
+        clientId: z.string().optional().describe('The client of a durable subscription.'),
         messages: z.number(),
         bytes: z.number(),
         limit: z.enum(BACKLOG_LIMITS).describe('Its nearest limit: its share of the disk, or a fixed one.'),
@@ -250,6 +251,7 @@ export const statusEndpoint = endpoint({
     )
       .optional()
       .describe('Up to five durable queues that refuse messages, or will do so soon.'),
+    moreBacklogs: z.number().optional().describe('The number of those that `backlogs` has left out.'),
     sessionQueues: z
       .object({
         count: z.number(),
@@ -450,6 +452,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(moreQueues === undefined ? {} : { moreQueues }),
     ...(dropAccounts.length === 0 ? {} : { dropAccounts }),
     ...(server.backlogs.reports.length === 0 ? {} : { backlogs: server.backlogs.reports }),
+    ...(server.backlogs.unlisted === 0 ? {} : { moreBacklogs: server.backlogs.unlisted }),
     ...(sessionQueues && { sessionQueues }),
     ...(upgrade && { upgrade }),
     memory: server.memory(),

@@ -1,10 +1,10 @@
 /**
  * The clients that operators can list: MQTT sessions, and AMQP clients in the same form. An AMQP client consists of all
- * connections and durable subscriptions with one client ID. A global subscription belongs to no client ID, so it is
- * listed under the name of its queue.
+ * connections and durable subscriptions with one client ID.
  */
 import { NEVER_EXPIRES, type DeclaredQueueView, type OpId, type Session } from '../../core/broker/index.ts';
 import type { JmsClient, Connection } from '../../runtime/connections/index.ts';
+import { subscriberOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
 export type ListedClient = Pick<
@@ -134,8 +134,7 @@ function durablesByOwner({ broker }: ListingDeps): DurablesByOwner {
   for (const durable of queues
     .filter(({ origin }) => origin === 'subscription')
     .sort((a, b) => compare(a.opId, b.opId))) {
-    const { name, terms } = durable;
-    const owner = terms?.subscription?.isGlobal === true ? name : (terms?.owner?.container ?? name);
+    const owner = subscriberOf(durable);
     if (byOwner.get(owner)?.push(durable) === undefined) byOwner.set(owner, [durable]);
   }
   grouped.set(queues, byOwner);

@@ -108,7 +108,7 @@ export class ClientQueueMonitor extends ConditionMonitor<Reported> {
       if (waiting > 0) addToTopN(longest, session, isLonger, LONGEST_MAX);
       // If a reported client has at most half of the lowest level left, it is reading again.
       const isShort = this.#rankOf({ waiting, bytes }, 2) === 0;
-      // A session keeps its limits until its client connects again, so even a short queue can be full.
+      // With low limits, even a short queue can be full.
       if (isShort && !isSessionQueueFull({ waiting, bytes }, session.bounds)) continue;
       const queue = queueOf(nameOf(session.clientId), session);
       counter.add(queue, session.bounds);

@@ -113,6 +113,8 @@ function wouldShow(pair: Pair, { area, name, server, causes }: Problem, now: num
   if (area !== 'queue' && area !== 'forward' && area !== 'service' && !isLimit) return true;
   const active = [pair.primary, pair.secondary].find((one) => one !== null && isServing(one));
   if (!active || Math.abs(now - (active.activeSince ?? now)) < SETTLING_MS) return false;
+  if (causes.some((cause) => cause === 'backlogFull' || cause === 'backlogGrowing'))
+    return !active.moreBacklogs;
   return (
     area !== 'queue' ||
     name === '' ||
