@@ -257,7 +257,9 @@ async function byCopy({ root, shells }: Site, more: string): Promise<SetUp> {
     const file = join(mine, name, 'peer.yaml');
     await writeFile(
       file,
-      (await readFile(file, 'utf8')).replaceAll('host: 127.0.0.1, port', 'host: 0.0.0.0, port').replace('#anonymous: deny', more),
+      (await readFile(file, 'utf8'))
+        .replaceAll('host: 127.0.0.1, port', 'host: 0.0.0.0, port')
+        .replace('#anonymous: deny', more),
     );
     shells[name].variables['LOCKSTEP_PROFILE'] = mine;
   }

@@ -83,7 +83,7 @@ export {
   type ReplayBatch,
   type Will,
 } from './operations/op.ts';
-export { dropsAtShare, hasShare, holderOf, storedSizeOf, type Holder } from './space-limits.ts';
+export { dropsAtShare, hasShare, holderOf, SHARE_FACTOR, storedSizeOf, type Holder } from './space-limits.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
 export { isOverdue, queuedBytes, queuedTimes, readMessage } from './checkpoint/stored-page.ts';

@@ -9,6 +9,7 @@
  */
 import { isDeadLetterQueue, NO_LIMIT } from '../../base/index.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
+import { DurableGroup } from './groups/durable-group.ts';
 import { Group } from './groups/group.ts';
 import type { Subscriber } from './groups/groups.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
@@ -21,14 +22,22 @@ import type { State } from './state.ts';
 /** About what a queued message takes in the store, besides its payload and properties. */
 const STORED_MESSAGE_BYTES = 64;
 
+/** A share is this many times the space that is left. So a queue that grows alone gets four fifths of the space. */
+export const SHARE_FACTOR = 4;
+
 export const storedSizeOf = ({ length, bytes }: Pick<MessageQueue, 'length' | 'bytes'>): number =>
   bytes + length * STORED_MESSAGE_BYTES;
 
 /** As in `SpaceRequest`. */
 type Origin = Readonly<{ sender: Sender; from?: string | null; settles?: readonly QueuedNumbers[] }>;
 
-/** A replicated queue. */
-export type Holder = Readonly<{ queue: MessageQueue; bounds: QueueBounds; declared: DeclaredQueue | null }>;
+/** A replicated queue. Only that of a session has `consumer`. */
+export type Holder = Readonly<{
+  queue: MessageQueue;
+  bounds: QueueBounds;
+  declared: DeclaredQueue | null;
+  consumer?: object | null;
+}>;
 
 export const holderOf = (subscriber: Subscriber): Holder | null =>
   subscriber instanceof Group ? subscriber.durable : subscriber.isDurable ? subscriber : null;
@@ -44,6 +53,8 @@ export const dropsAtShare = ({ bounds, declared }: Holder): boolean =>
 export class SpaceLimits {
   /** The size from which a queue is full. */
   share = Infinity;
+  /** The minimum share while a consumer is connected, so that forgotten backlogs can't stop a queue that is read. */
+  consumerShare = 0;
   /** The limits of the forwards' queues, by their names. */
   ofForwards: ReadonlyMap<string, QueueBounds> = new Map();
   /** Those that have held up a producer since the monitor last emptied this. */
@@ -70,6 +81,20 @@ export class SpaceLimits {
   /** False if no queue can have reached its share. */
   get isTight(): boolean {
     return this.totalSize >= this.share;
+  }
+
+  shareOf(holder: Holder): number {
+    if (this.consumerShare <= this.share) return this.share;
+    const isRead =
+      holder instanceof DurableGroup
+        ? Boolean(this.#state.groups.at(holder.opId)?.dispatcher.counters.consumers.size)
+        : Boolean(holder.consumer);
+    return isRead ? this.consumerShare : this.share;
+  }
+
+  /** Returns by how much a queue of this size can grow within its share, if no other one grows. */
+  spaceFor(size: number, share = this.share): number {
+    return Math.max(0, share - size) / (1 + SHARE_FACTOR);
   }
 
   /** The limits that apply to a declared queue, whether it stores them or not. */
@@ -117,7 +142,12 @@ export class SpaceLimits {
 
   #isAtShare(holder: Holder): boolean {
     const { queue } = holder;
-    return queue.length > 0 && storedSizeOf(queue) >= this.share && hasShare(holder) && !dropsAtShare(holder);
+    return (
+      queue.length > 0 &&
+      storedSizeOf(queue) >= this.shareOf(holder) &&
+      hasShare(holder) &&
+      !dropsAtShare(holder)
+    );
   }
 
   /** True if a recipient of this message is blocked. Nobody could be told of a message with QoS 0, so that passes. */

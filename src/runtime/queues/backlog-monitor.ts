@@ -15,6 +15,7 @@ import {
 } from '../../core/broker/index.ts';
 import type { BacklogReport } from '../../core/verdict/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import { subscriberOf } from './client-queues.ts';
 import type { DiskShares } from './disk-shares.ts';
 import { dropMessages, dropOldestMessages, isKept } from './drop-messages.ts';
 
@@ -54,6 +55,8 @@ export type BacklogMonitorDeps = Readonly<{ shares: DiskShares; diskSize: () => 
 export class BacklogMonitor implements BrokerPlugin {
   /** The fullest first. */
   reports: readonly BacklogReport[] = [];
+  /** The number of further backlogs that `reports` has left out. */
+  unlisted = 0;
   readonly #deps: BacklogMonitorDeps;
   readonly #context: ConnectionContext;
   #watches = new Map<Subscriber, Watch>();
@@ -76,6 +79,7 @@ export class BacklogMonitor implements BrokerPlugin {
     this.#cancel?.();
     this.#watches = new Map();
     this.reports = [];
+    this.unlisted = 0;
   }
 
   #schedule(queues: number): void {
@@ -95,7 +99,7 @@ export class BacklogMonitor implements BrokerPlugin {
     const fullest: Found[] = [];
     const refusing = new Set(broker.space.refusing);
     broker.space.refusing.clear();
-    let count = 0;
+    let [count, due] = [0, 0];
     for (const owner of broker.space.holderCount === 0 ? [] : broker.holders()) {
       count += 1;
       yield CHECK.steps;
@@ -112,11 +116,13 @@ export class BacklogMonitor implements BrokerPlugin {
         watch.state === 'full' ||
         fill >= REPORTED.fill ||
         (hasGrown && (leftMs ?? Infinity) < REPORTED.leftMs);
-      if (isDue && isReported(holder, limit))
-        addToTopN(fullest, { owner, fill, limit, leftMs }, (a, b) => a.fill > b.fill, REPORTED.max);
+      if (!isDue || !isReported(holder, limit)) continue;
+      due += 1;
+      addToTopN(fullest, { owner, fill, limit, leftMs }, (a, b) => a.fill > b.fill, REPORTED.max);
     }
     this.#watches = watches;
     this.reports = fullest.flatMap((found) => this.#reportOf(found));
+    this.unlisted = due - fullest.length;
     this.#schedule(count);
   }
 
@@ -124,11 +130,8 @@ export class BacklogMonitor implements BrokerPlugin {
   #fillOf(holder: Holder): Pick<Found, 'fill' | 'limit'> {
     const { space } = this.#context.broker;
     const { queue } = holder;
-    const size = storedSizeOf(queue);
-    const ofDisk =
-      size >= space.share
-        ? size / Math.max(1, space.share)
-        : size / (size + this.#deps.shares.spaceFor(size));
+    const [size, share] = [storedSizeOf(queue), space.shareOf(holder)];
+    const ofDisk = size >= share ? size / Math.max(1, share) : size / (size + space.spaceFor(size, share));
     const { messages, bytes, whenFull } = this.#boundsOf(holder);
     const ofBounds = Math.max(queue.length / messages, (queue.bytes + queue.bytes / queue.length) / bytes);
     return whenFull === 'refuse' && ofBounds > ofDisk && ofDisk < 1
@@ -158,13 +161,14 @@ export class BacklogMonitor implements BrokerPlugin {
   }
 
   #timeLeft(holder: Holder, { samples: [first] }: Watch, limit: Found['limit']): number | null {
+    const { space } = this.#context.broker;
     const { queue } = holder;
     const size = storedSizeOf(queue);
     if (first === undefined || size <= first.size) return null;
     const { messages, bytes } = this.#boundsOf(holder);
     const left =
       limit === 'disk'
-        ? this.#deps.shares.spaceFor(size)
+        ? space.spaceFor(size, space.shareOf(holder))
         : Math.min(bytes - queue.bytes, ((messages - queue.length) * size) / queue.length);
     return Math.ceil((Math.max(0, left) / (size - first.size)) * (this.#context.clock.now() - first.at));
   }
@@ -177,7 +181,7 @@ export class BacklogMonitor implements BrokerPlugin {
     // Dead letters keep the QoS of their first publication.
     const takesQos0 = declared !== null && !context.broker.queues.deadLetterQueues.has(declared.name);
     if (!takesQos0 || !context.broker.space.isFull(holder)) return void (watch.checkedThrough = null);
-    const reason = storedSizeOf(queue) >= context.broker.space.share ? 'disk' : 'full';
+    const reason = storedSizeOf(queue) >= context.broker.space.shareOf(holder) ? 'disk' : 'full';
     const through = queue.next;
     let from = watch.checkedThrough ?? through;
     while (from < through && !context.isDraining() && holderOf(owner)?.queue === queue) {
@@ -246,11 +250,12 @@ const isReported = (holder: Holder, limit: Found['limit']): boolean =>
   !dropsAtShare(holder) &&
   (limit === 'disk' || holder.declared === null || isDeadLetterQueue(holder.declared.name));
 
-function identify(owner: Subscriber): Pick<BacklogReport, 'kind' | 'name'> {
+function identify(owner: Subscriber): Pick<BacklogReport, 'kind' | 'name' | 'clientId'> {
   const { declared } = owner;
   if (declared?.settings.readers === 'server') return { kind: 'forward', name: declared.name };
-  if (declared !== null)
-    return { kind: declared.terms?.subscription ? 'subscription' : 'queue', name: declared.name };
+  if (declared?.terms?.subscription)
+    return { kind: 'subscription', name: declared.terms.subscription.name, clientId: subscriberOf(declared) };
+  if (declared !== null) return { kind: 'queue', name: declared.name };
   return owner instanceof Group
     ? { kind: 'shared', name: `$share/${owner.names.group ?? ''}/${owner.names.filter}` }
     : { kind: 'session', name: owner.clientId };

@@ -4,13 +4,13 @@
  * because a full synchronisation writes a second copy beside it. Source: docs/operate/recovery.md, "A backlog is full".
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import type { Broker } from '../../core/broker/index.ts';
+import { SHARE_FACTOR, type Broker } from '../../core/broker/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
 
-/** A queue that grows alone gets four fifths of the space. */
-const SHARE_FACTOR = 4;
-/** The state, its copy, which may be a tenth larger, and the minimum shares. */
-const COPIES = 2.2;
+/** The state, its copy, which may be a tenth larger, and the minimum shares. Queues with consumers may take a little more. */
+const COPIES = { all: 2.25, withConsumers: 2.15 } as const;
+/** The part of the disk that such a queue gets even when the others have used up their shares. */
+const CONSUMER_PART = 1 / 100;
 /** If other files have taken the space, all queues together still get this part of what is free. */
 const MINIMUM_PART = 1 / 64;
 /** Capacities that differ by less than this part count as the same, so that the note is rarely written. */
@@ -58,11 +58,6 @@ export class DiskShares {
     return this.#ofPeer < capacity && differ(this.#ofPeer, capacity) ? otherServer(me) : me;
   }
 
-  /** Returns by how much a queue of this size can grow if no other one does. */
-  spaceFor(size: number): number {
-    return Math.max(0, this.#deps.broker.space.share - size) / (1 + SHARE_FACTOR);
-  }
-
   /** Returns how much of its excess a queue must lose, because its share then grows. */
   partOfExcess(excess: number): number {
     return excess / (1 + SHARE_FACTOR);
@@ -75,9 +70,11 @@ export class DiskShares {
     if (report !== null) this.#onReport(report);
     if (space === null) return;
     const { capacity, used } = space;
-    const left = Math.min(capacity, this.#ofPeer) / COPIES - used;
+    const smaller = Math.min(capacity, this.#ofPeer);
+    const shareWith = (copies: number): number => SHARE_FACTOR * (smaller / copies - used);
     const minimum = (MINIMUM_PART * (capacity - used)) / Math.max(1, broker.space.holderCount);
-    broker.space.share = Math.max(SHARE_FACTOR * left, minimum, 0);
+    broker.space.share = Math.max(shareWith(COPIES.all), minimum, 0);
+    broker.space.consumerShare = Math.min(CONSUMER_PART * smaller, shareWith(COPIES.withConsumers));
   }
 
   /** Call this when this server has become active. */

@@ -10,7 +10,7 @@ import type {
   Intake,
 } from '../connections/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
-import type { DiskShares, QueueDeclarer, DropTotals } from '../queues/index.ts';
+import type { QueueDeclarer, DropTotals } from '../queues/index.ts';
 import type { Replication } from '../replication/index.ts';
 
 export type PluginHost = Readonly<{
@@ -22,7 +22,6 @@ export type PluginHost = Readonly<{
   metadata: ReplicatedMetadata;
   declarations: Pick<QueueDeclarer, 'redeclare'>;
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget' | 'onEnded'>;
-  shares: Pick<DiskShares, 'spaceFor'>;
   ensureQueue: Destinations['ensureQueue'];
   pairLabel: () => string;
   log: Log;

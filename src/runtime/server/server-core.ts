@@ -342,7 +342,6 @@ export class ServerCore {
         metadata,
         declarations,
         drops,
-        shares,
         ensureQueue: (name) => this.destinations.ensureQueue(name),
         intake: jms.intake(),
         amqp: settings.amqp,

@@ -1,6 +1,9 @@
 /** Reads from the active server's broker how the messages of a queue are moving. It reads no bodies. */
 import {
   DELAYED_QUEUE_NAME,
+  hasShare,
+  storedSizeOf,
+  type Broker,
   type Group,
   type GroupMember,
   type MessageQueue,
@@ -16,6 +19,8 @@ import {
 import type { Connections } from '../../runtime/connections/index.ts';
 
 export type FlowConnections = Pick<Connections, 'connectionOf' | 'knownPairTime'>;
+
+type FlowSources = Readonly<{ connections: FlowConnections; broker: Pick<Broker, 'space'> }>;
 
 /** `at`: pair time (ms). */
 export type QueueSample = QueueCounts & Readonly<Record<'at' | 'failures' | 'messages' | 'bytes', number>>;
@@ -80,12 +85,13 @@ export function consumerViewOf(
 export function flowOf(
   group: Group,
   samples: readonly QueueSample[],
-  connections: FlowConnections,
+  { connections, broker: { space } }: FlowSources,
   now: number,
 ): QueueFlow | null {
   const { durable, dispatcher, declared } = group;
   if (durable === null) return null;
-  const { queue, source, bounds } = durable;
+  const { queue, source } = durable;
+  const bounds = declared === null ? durable.bounds : space.boundsOf(declared);
   const current = sampleOf(group, now);
   const [first = current] = samples;
   const perSecond = (key: keyof QueueSample): number =>
@@ -102,7 +108,11 @@ export function flowOf(
     current.messages > (samples.at(-3) ?? first).messages;
   const secondsLeft = (key: 'messages' | 'bytes'): number =>
     Math.max(1, bounds[key] - current[key]) / perSecond(key);
-  const leftMs = Math.round(1_000 * Math.min(secondsLeft('messages'), secondsLeft('bytes')));
+  const growth = storedSizeOf({ length: perSecond('messages'), bytes: perSecond('bytes') });
+  const onDisk = hasShare(durable)
+    ? Math.max(1, space.spaceFor(storedSizeOf(queue), space.shareOf(durable))) / growth
+    : Infinity;
+  const leftMs = Math.round(1_000 * Math.min(secondsLeft('messages'), secondsLeft('bytes'), onDisk));
   const fullInMs = isGrowing && leftMs < Infinity ? leftMs : null;
   const { count: waiting, dueAt } = source.backoff;
   const unacknowledged = queue.length - source.undelivered;
@@ -113,7 +123,7 @@ export function flowOf(
   const stall = stallOf({
     name: declared?.name ?? '',
     isPaused: declared?.terms?.isPaused === true,
-    isFull: fillLevelOf(fillOf(queue, bounds)) === 'full',
+    isFull: fillLevelOf(fillOf(queue, bounds)) === 'full' || space.isFull(durable),
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
     isForTopics: group.declared?.name === DELAYED_QUEUE_NAME,

@@ -18,7 +18,7 @@ const SAMPLES_MAX = 6;
 
 export type QueueMeterDeps = MonitorDeps &
   Readonly<{
-    broker: Pick<Broker, 'groups' | 'queues'>;
+    broker: Pick<Broker, 'groups' | 'queues' | 'space'>;
     connections: FlowConnections;
   }>;
 
@@ -48,7 +48,7 @@ export class QueueMeter extends Monitor {
   /** Returns null if this server is not active. */
   flowOf(group: Group | null): QueueFlow | null {
     if (group === null || !this.isRunning) return null;
-    return flowOf(group, this.#samplesOf(group), this.#deps.connections, this.now());
+    return flowOf(group, this.#samplesOf(group), this.#deps, this.now());
   }
 
   #samplesOf(group: Group): QueueSample[] {

@@ -66,13 +66,30 @@ test('a problem names the session and the time that is left, and then the refusa
   await sendUpTo(pair, 50);
   expect(await problemsOf(pair)).toEqual([
     expect.stringMatching(
-      /^backlogGrowing .*"device": It has 100 messages.* share of the secondary's disk in about 4 min/,
+      /^backlogGrowing .*"device": It has 100 messages.* share of the secondary's disk in about 3 min/,
     ),
   ]);
   const sent = 100 + (await sendUpTo(pair, 1_000));
   expect([sent > 250 && sent < 350, length()]).toEqual([true, sent]);
   expect(await problemsOf(pair)).toEqual([expect.stringMatching(/^backlogFull .*are refused/)]);
   expect(await sendUpTo(pair, 5, 'other')).toBe(5);
+});
+
+test('forgotten backlogs leave space for a subscriber that is connected', async () => {
+  const pair = await AmqpPair.start();
+  await limitDisks(pair, 2_000);
+  for (const name of 'abcdefg') {
+    const device = await pair.client(name, false).connect();
+    await device.subscribe(name);
+    device.disconnect();
+    await sendUpTo(pair, 1_000, name);
+  }
+  expect(await problemsOf(pair)).toHaveLength(5);
+  expect(pair.server.backlogs.unlisted).toBe(2);
+  await pair.fill('q', 'first');
+  const before = await sendUpTo(pair, 10, '$queue/q');
+  await (await pair.connect()).consume('q');
+  expect([before < 10, await sendUpTo(pair, 10, '$queue/q')]).toEqual([true, 10]);
 });
 
 test('the share also holds for an AMQP sender that always has messages in flight, and knows no rejection', async () => {

@@ -61,7 +61,7 @@ export class ForwardsPlugin implements ServerPlugin {
         },
         ensureQueue: (name) => host.ensureQueue(name) === null,
         disk: () => replication.disk,
-        spaceFor: (size) => host.shares.spaceFor(size),
+        spaceFor: (size) => host.broker.space.spaceFor(size),
       },
       context,
     );

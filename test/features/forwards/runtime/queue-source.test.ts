@@ -82,7 +82,7 @@ async function site(options: MemoryPairDeps['forwards'][string] = {}) {
     status: () => pair.admin.list()[0],
     stall: () => {
       const [group, { connections }] = [broker().groups.queue('ORDERS'), pair.serving];
-      return group && flowOf(group, [], connections, connections.now())?.stall;
+      return group && flowOf(group, [], { connections, broker: broker() }, connections.now())?.stall;
     },
     /** Another consumer, which takes up to this many messages and keeps them. */
     consume: (count: number) => {
