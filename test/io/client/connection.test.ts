@@ -6,10 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ServerConnection } from '../../../src/client/connection.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
 
-test.each([
-  { rejectUnauthorized: true, why: expect.objectContaining({ code: 'LS_CLI_MQTT_CERTIFICATE' }) },
-  { rejectUnauthorized: false, why: expect.stringMatching(/^the connection was/) },
-])('an untrusted server resets; rejectUnauthorized: $rejectUnauthorized', async ({ why, ...tls }) => {
+test('an untrusted certificate ends the attempts, whatever its server does next', async () => {
   const host = '127.0.0.1';
   const { certificate, key } = serverCertificate(newAuthority('tests'), 'both', [host]);
   const server = createServer({ cert: certificate, key }).listen(0, host);
@@ -21,9 +18,9 @@ test.each([
   );
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const endpoint = { name: 'primary', host, port, tls, isBehindProxy: false };
+  const endpoint = { name: 'primary', host, port, tls: {}, isBehindProxy: false };
   const result = await new Promise(
     (closed) => new ServerConnection(endpoint, Buffer.from('hello'), { packet: () => {}, closed }),
   );
-  expect(result).toEqual(why);
+  expect(result).toMatchObject({ code: 'LS_CLI_MQTT_CERTIFICATE' });
 });

@@ -197,7 +197,7 @@ test('retain handling holds for it too, and a subscription identifier comes alon
   expect([after(2), after(1), after(0), after(1)]).toEqual([[], [], [text], []]);
 });
 
-test('nobody publishes there: 0x87 in MQTT 5, and nothing comes of it in MQTT 3.1.1', async () => {
+test('nobody publishes there: 0x87 in MQTT 5, and no acknowledgement in MQTT 3.1.1', async () => {
   const server = await serving();
   const reader = watching(server, '$SYS/mine');
   const young = v5.connected(server, 'young');
@@ -209,7 +209,7 @@ test('nobody publishes there: 0x87 in MQTT 5, and nothing comes of it in MQTT 3.
   old.send(publishPacket('$SYS/mine', 'm', 1));
   server.proposals.commit();
   expect(receivedBy(young)).toEqual(['puback #1 0x87', 'puback #2 0x87']);
-  expect(old.packets()).toEqual(['40020001']);
+  expect(old.packets()).toEqual([]);
   expect(told(reader)).toEqual({});
   expect(reader.packets()).toEqual([]);
 });

@@ -36,6 +36,7 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
       "the selector of a queue's consumer",
       'messages from all clients that are not on disk',
       'bytes not yet sent',
+      'messages queued for a subscriber without',
     ],
   ],
   'It limits what a server derives from its store, and keeps only in memory.': [
