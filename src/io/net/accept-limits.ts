@@ -1,6 +1,6 @@
 /**
- * Limits how many connections all ports hold together, and how many one address opens within a second. The
- * limits are checked when a connection is accepted, before anything else is done for it. A connection above a
+ * Limits how many connections all ports hold together, and delays new ones if their address opens too many, or while memory
+ * is short. That happens when a connection is accepted, before anything else is done for it. A connection above a
  * limit is reset without a reason, because sending one would take TLS and a CONNECT, the very work that the
  * limits are meant to save.
  */
@@ -19,6 +19,10 @@ type AcceptBounds = Readonly<{
 export type AcceptLimitsDeps = AcceptBounds & Readonly<{ clock: Clock }>;
 
 const SECOND_MS = 1_000;
+/** A connection that would have to wait longer for its address's turn is reset. Clients give up after about twice this. */
+const DELAY_MS_MAX = 5_000;
+/** While memory is short, one connection starts in this time, so that a new consumer can still help. */
+const SHORT_OF_MEMORY_MS = 50;
 
 /**
  * Number of files that the server keeps for itself, beyond those that it has open: for further journal files,
@@ -32,18 +36,21 @@ export class AcceptLimits {
   bounds: AcceptBounds;
   /** Called when a connection is refused because too many are open. */
   onFull: () => void = () => undefined;
+  isMemoryShort: () => boolean = () => false;
   readonly #clock: Clock;
   #rushUntil = 0;
   #connections = 0;
   #files: Readonly<{ max: number; forClients: number }> = { max: Infinity, forClients: Infinity };
-  /** Connections in the second that started at `#since`, by address. */
-  #byAddress = new Map<string, number>();
-  #since: number;
+  /** The time until which each address has used up its rate. It may be a second ahead without a delay. */
+  readonly #usedUntil = new Map<string, number>();
+  #prunedAt: number;
+  /** The connections that wait for memory, the oldest first. */
+  readonly #waiting = new Set<() => void>();
 
   constructor({ clock, ...bounds }: AcceptLimitsDeps) {
     this.bounds = bounds;
     this.#clock = clock;
-    this.#since = clock.now();
+    this.#prunedAt = clock.now();
   }
 
   /** Called when a port is opened, which means that this server becomes active. */
@@ -79,19 +86,38 @@ export class AcceptLimits {
     return this.#connections;
   }
 
-  /** False if this address has reached its limit for this second. */
-  admits(address: string): boolean {
-    const { ratePerAddressMax } = this.bounds;
-    if (ratePerAddressMax === 0) return true;
-    const now = this.#clock.now();
-    if (now < this.#rushUntil) return true;
-    if (now - this.#since >= SECOND_MS) {
-      this.#since = now;
-      this.#byAddress = new Map();
-    }
-    const had = this.#byAddress.get(address) ?? 0;
-    if (had >= ratePerAddressMax) return false;
-    this.#byAddress.set(address, had + 1);
-    return true;
+  /** Calls `start` when a connection from this address has its turn, usually at once. Returns false if that would take too long. */
+  admit(address: string, start: () => void): boolean {
+    const delayMs = this.#delayFor(address);
+    if (delayMs === 0) this.#whenMemoryAllows(start);
+    else if (delayMs <= DELAY_MS_MAX) this.#clock.after(delayMs, () => this.#whenMemoryAllows(start));
+    return delayMs <= DELAY_MS_MAX;
   }
+
+  #delayFor(address: string): number {
+    const [{ ratePerAddressMax }, now] = [this.bounds, this.#clock.now()];
+    if (ratePerAddressMax === 0 || now < this.#rushUntil) return 0;
+    if (now - this.#prunedAt >= SECOND_MS) {
+      this.#prunedAt = now;
+      for (const [one, until] of this.#usedUntil) if (until <= now) this.#usedUntil.delete(one);
+    }
+    const until = Math.max(this.#usedUntil.get(address) ?? now, now) + SECOND_MS / ratePerAddressMax;
+    const delayMs = Math.max(0, Math.round(until - now - SECOND_MS));
+    if (delayMs <= DELAY_MS_MAX) this.#usedUntil.set(address, until);
+    return delayMs;
+  }
+
+  #whenMemoryAllows(start: () => void): void {
+    if (this.#waiting.size === 0 && !this.isMemoryShort()) return start();
+    if (this.#waiting.add(start).size === 1) this.#clock.after(SHORT_OF_MEMORY_MS, this.#startWaiting);
+  }
+
+  readonly #startWaiting = (): void => {
+    for (const start of this.#waiting) {
+      this.#waiting.delete(start);
+      start();
+      if (this.isMemoryShort()) break;
+    }
+    if (this.#waiting.size > 0) this.#clock.after(SHORT_OF_MEMORY_MS, this.#startWaiting);
+  };
 }

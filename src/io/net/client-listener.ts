@@ -294,7 +294,12 @@ export class ClientListener implements Listener {
       limits.release();
     });
     // Behind a load balancer, the address in its header counts instead.
-    if (config.proxyProtocol === 'off' && !this.#admits(socket, socket.remoteAddress ?? '')) return;
+    if (config.proxyProtocol === 'off')
+      this.#admit(socket, socket.remoteAddress ?? '', () => this.#startHandshakes(socket, events));
+    else this.#startHandshakes(socket, events);
+  }
+
+  #startHandshakes(socket: Socket, events: ListenerEvents): void {
     socket.setNoDelay(true);
     const pending: PendingConnection = new PendingConnection(socket, (error) =>
       this.#warn(pending.remote, error),
@@ -315,12 +320,10 @@ export class ClientListener implements Listener {
     pending.isRemote = true;
     acceptProxyHeader(pending.socket, {
       accepted: (source) => {
-        if (source !== null) {
-          pending.remote = endpointText(source);
-          // Only a client's address is limited. The balancer's own health checks have none.
-          if (!this.#admits(pending.socket, source.address)) return;
-        }
-        accepted();
+        // Only a client's address is limited. The balancer's own health checks have none.
+        if (source === null) return accepted();
+        pending.remote = endpointText(source);
+        this.#admit(pending.socket, source.address, accepted);
       },
       refused: (why) => pending.fail(this.#error('LS_PROXY_HEADER', why)),
     });
@@ -390,12 +393,12 @@ export class ClientListener implements Listener {
     });
   }
 
-  #admits(socket: Socket, address: string): boolean {
+  /** The socket stays paused until `start`. */
+  #admit(socket: Socket, address: string, start: () => void): void {
     const { limits } = this.#deps;
     const short = shortAddress(address);
-    if (limits.admits(short)) return true;
-    this.#reject(socket, 'LS_CONNECTION_RATE', limits.bounds.ratePerAddressMax, short);
-    return false;
+    if (!limits.admit(short, () => (socket.destroyed ? undefined : start())))
+      this.#reject(socket, 'LS_CONNECTION_RATE', limits.bounds.ratePerAddressMax, short);
   }
 
   /**

@@ -53,7 +53,7 @@ export const acceptErrors = {
   LS_OPEN_FILES: (max: number) =>
     `was refused, because this process may have only ${max} open files and connections (ulimit -n) and reserves the last of them for itself. Raise that limit, then restart the server`,
   LS_CONNECTION_RATE: (max: number) =>
-    `was refused, because its address opened more than ${max} connections within a second (mqtt.connectionRateMax). Look for a client that connects repeatedly, or raise the limit`,
+    `was refused, because its address opens more than ${max} connections a second (mqtt.connectionRateMax), and too many of them are waiting. Look for a client that connects repeatedly, or raise the limit`,
 } as const;
 
 export type NetErrorCode = keyof typeof netErrors;

@@ -10,8 +10,8 @@ export const connectionOptions = {
     { min: 1, max: 1_000_000, relation: 'same' },
   ),
   connectionRateMax: count(
-    500,
-    "Maximum number of new connections per second from one address. Behind a load balancer with PROXY protocol, this is the client's address. Further connections are reset immediately, before TLS. Raise it if many clients share an address and reconnect at the same time. 0: no limit.",
+    2_000,
+    "Maximum number of new connections per second from one address. Behind a load balancer with PROXY protocol, this is the client's address. Further connections wait for their turn, and are reset if that would take more than 5 s. 0: no limit.",
     { min: 0, max: 1_000_000, relation: 'same' },
   ),
   connectionRushTime: milliseconds(

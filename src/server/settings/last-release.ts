@@ -21,6 +21,7 @@ export const NEW_DEFAULTS = [
   'access.anonymous',
   'access.jmsxUserId',
   'admin.previews',
+  'mqtt.connectionRateMax',
   'mqtt.queueMessagesMax',
   'mqtt.queueSizeMax',
   'mqtt.queueWhenFull',

@@ -1,5 +1,5 @@
 /** The limits for connections, which are the same for every transport. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { AcceptLimits } from '../../../src/io/net/index.ts';
 import { FILES_RESERVED } from '../../../src/io/net/accept-limits.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
@@ -40,16 +40,18 @@ describe.each(ALL)('%s', (_, kind) => {
     expect(port.heard.length).toBe(3);
   });
 
-  test('an address that opens more than mqtt.connectionRateMax connections within a second is turned away until the second is over', async () => {
+  test('an address that opens more than mqtt.connectionRateMax connections a second waits for its turn', async () => {
     const clock = new SimClock();
-    const port = await openPort(kind, { limits: limitsOf(100, 3, clock) });
+    const limits = limitsOf(100, 3, clock);
+    const port = await openPort(kind, { limits });
     for (let n = 0; n < 3; n += 1) await port.met();
-    await turnedAway(port);
+    const admit = vi.spyOn(limits, 'admit');
+    const late = port.met();
+    await until(() => admit.mock.calls.length === 1);
     expect(port.heard.length).toBe(3);
-    expect(codes(port)).toEqual(['LS_CONNECTION_RATE']);
-    await clock.run(1_000);
-    await port.met();
-    expect(port.heard.length).toBe(4);
+    await clock.run(400);
+    await late;
+    expect([port.heard.length, codes(port)]).toEqual([4, []]);
   });
 });
 
@@ -67,6 +69,7 @@ test('all ports share one limit of connections, and a connection that has said n
 
 test('behind a load balancer the rate is that of each client, not of the balancer', async () => {
   const port = await openPort({ ...PLAIN, isProxied: true }, { limits: limitsOf(100, 2) });
+  const admit = vi.spyOn(AcceptLimits.prototype, 'admit');
   const from = async (address: string): Promise<void> => {
     const accepted = port.next();
     const socket = await port.raw();
@@ -76,18 +79,45 @@ test('behind a load balancer the rate is that of each client, not of the balance
   for (const address of ['192.0.2.1', '192.0.2.2', '192.0.2.1', '192.0.2.2', '192.0.2.3'])
     await from(address);
   expect(port.heard.length).toBe(5);
-  await from('192.0.2.1');
-  expect(port.heard.length).toBe(5);
+  expect(admit.mock.calls.at(-1)?.[0]).toBe('192.0.2.3');
+  admit.mockRestore();
+});
+
+/** Returns how many of these connections have started, and how many were refused. */
+function burst(limits: AcceptLimits, count: number): { started: number; refused: number } {
+  const result = { started: 0, refused: 0 };
+  for (let n = 0; n < count; n += 1)
+    if (!limits.admit('192.0.2.1', () => (result.started += 1))) result.refused += 1;
+  return result;
+}
+
+test('a connection is refused only if it would wait for more than five seconds', async () => {
+  const clock = new SimClock();
+  const result = burst(limitsOf(100, 10, clock), 70);
+  expect(result).toEqual({ started: 10, refused: 10 });
+  await clock.run(5_001);
+  expect(result.started).toBe(60);
 });
 
 test('the rate does not hold for a while after a server has begun to serve: after a failover all come back at once', async () => {
   const clock = new SimClock();
-  const port = await openPort(PLAIN, { limits: limitsOf(100, 2, clock, 5_000) });
-  for (let n = 0; n < 5; n += 1) await port.met();
+  const limits = limitsOf(100, 2, clock, 5_000);
+  limits.opened();
+  expect(burst(limits, 5).started).toBe(5);
   await clock.run(5_000);
-  for (let n = 0; n < 2; n += 1) await port.met();
-  await turnedAway(port);
-  expect(port.heard.length).toBe(7);
+  expect(burst(limits, 5).started).toBe(2);
+});
+
+test('while memory is short, connections start slowly', async () => {
+  const clock = new SimClock();
+  const limits = limitsOf(1_000, 0, clock);
+  limits.isMemoryShort = () => true;
+  const result = burst(limits, 100);
+  await clock.run(1_010);
+  expect(result).toEqual({ started: 20, refused: 0 });
+  limits.isMemoryShort = () => false;
+  await clock.run(50);
+  expect(result.started).toBe(100);
 });
 
 test('a port that closes gives back what its connections held', async () => {
