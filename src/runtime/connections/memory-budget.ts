@@ -76,7 +76,7 @@ export class SharedBudget extends MemoryPool {
     this.amqp = amqp;
   }
 
-  /** As `whyNot`, for a message that would wait for space. The last quarter stays free for the transactions that make it. */
+  /** As `whyNot`, for a message or commit that would wait for space. The last quarter stays free for the transactions that make it. */
   whyNotWait(bytes: number): string | null {
     return this.whyNot(bytes, 0.75);
   }

@@ -195,7 +195,7 @@ export class ClientTransaction {
     };
     const sender = client.senderIn(this.session);
     this.#work.commit(sender, finish, {
-      waitMs: client.context.amqp.transactionTimeout,
+      waitMs: client.context.memory.whyNotWait(0) === null ? client.context.amqp.transactionTimeout : 0,
       onWait: onWait && ((full) => onWait(submitRefusal(full))),
       explain: submitRefusal,
       branch,

@@ -123,3 +123,21 @@ test('subscriptions beyond the memory for messages are granted, and hold up neit
   await program.send(...Array.from({ length: 100 }, () => send()));
   expect([pair.lengthOf('q'), pair.server.broker.appliedSeq - before < 10]).toEqual([101, true]);
 });
+
+test('commits that wait for space leave the reserve to a transaction that makes space', async () => {
+  const pair = await withFullQueue();
+  const transact = async (queue: string): Promise<StompClient> => {
+    const client = await StompClient.connect(pair);
+    await client.send(
+      frame('BEGIN|transaction:t'),
+      frame(`SEND|transaction:t|destination:/queue/${queue}`, 'x'.repeat(50_000)),
+      frame('COMMIT|transaction:t'),
+    );
+    return client;
+  };
+  for (let n = 0; n < 25; n += 1) await transact('small');
+  expect(heldBy(pair)).toBeGreaterThan(0.6 * BUDGET);
+  expect(heldBy(pair)).toBeLessThanOrEqual(0.75 * BUDGET);
+  await transact('archive');
+  expect(pair.lengthOf('archive')).toBe(1);
+});
