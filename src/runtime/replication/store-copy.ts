@@ -2,7 +2,7 @@
  * Takes a consistent copy of a store while its server is running: the state at one entry, and the position of that
  * entry in the journal. A full synchronisation consists of the same data. Source: PROTOCOL.md §5.
  */
-import { required, type Clock } from '../../base/index.ts';
+import { required, type Clock, type Log } from '../../base/index.ts';
 import { noStamp, seq, type PairId, type Seq, type StoreFormats } from '../../core/pair/index.ts';
 import { epochAt, epochsThrough, readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Bytes, Journal, JournalOrigin, Store } from '../../ports/index.ts';
@@ -16,6 +16,16 @@ const READ_BYTES = 256 * 1024;
  * far.
  */
 const [POLL_MS, APPLIED_MS_MAX] = [10, 2_000] as const;
+
+/** An open copy keeps the journal and the state's file from reusing space. So it ends if its reader takes nothing for this long. */
+const [IDLE_MS_MAX, CHECK_MS] = [60_000, 500] as const;
+
+type CopyDeps = Readonly<{
+  checkpoint: () => Promise<void>;
+  isDiskFull: () => boolean;
+  clock: Clock;
+  log: Log;
+}>;
 
 export type StoreCopy = Readonly<{
   pairId: PairId;
@@ -32,8 +42,7 @@ export type StoreCopy = Readonly<{
 /** Rejects with a reason for operators if this store has no complete state. */
 export async function copyOf(
   replica: Replica,
-  checkpoint: () => Promise<void>,
-  clock: Clock,
+  { checkpoint, isDiskFull, clock, log }: CopyDeps,
 ): Promise<StoreCopy> {
   const wanted = replica.lastSeq;
   for (let waited = 0; replica.appliedSeq < wanted && waited < APPLIED_MS_MAX; waited += POLL_MS)
@@ -49,10 +58,23 @@ export async function copyOf(
   if (pairId === null) throw new Error('its store has never been in use');
   const snapshot = store.state.snapshot(CHUNK_BYTES);
   const holder = {};
+  let [readAt, wasDiskFull] = [clock.now(), isDiskFull()];
+  let whyEnded: string | null = null;
   const close = (): void => {
+    cancelCheck();
     replica.unpin(holder);
     snapshot.close();
   };
+  const check = (): void => {
+    if (clock.now() - readAt >= IDLE_MS_MAX) whyEnded = 'its reader has taken nothing for a minute';
+    else if (isDiskFull() && !wasDiskFull) whyEnded = 'the disk has run short of space meanwhile';
+    wasDiskFull = isDiskFull();
+    if (whyEnded === null) return void (cancelCheck = clock.after(CHECK_MS, check));
+    close();
+    const text = `This server has ended a backup, because ${whyEnded}. Check the disk or the line to which it goes, and run it again`;
+    log.write({ level: 'warn', code: 'LS_BACKUP_ENDED', text });
+  };
+  let cancelCheck = clock.after(CHECK_MS, check);
   try {
     replica.pin(holder, snapshot.appliedSeq);
     const origin = await originAt(store.journal, snapshot.appliedSeq);
@@ -62,6 +84,8 @@ export async function copyOf(
           yield chunk;
           // Let clients be served between chunks.
           await new Promise<void>((resolve) => clock.after(0, resolve));
+          if (whyEnded !== null) throw new Error(`the backup was ended, because ${whyEnded}`);
+          readAt = clock.now();
         }
       } catch (failure) {
         replica.integrity.reportError(failure);
