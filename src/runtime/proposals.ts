@@ -37,7 +37,7 @@ export interface Proposals {
   flushPending(): void;
   /** Bytes proposed and not yet committed. This determines when proposers are paused. */
   pendingBytes(): number;
-  /** True if the disk can't keep up with the committed entries. Callers should propose nothing more for now. */
+  /** True if the disk can't keep up with the committed entries, or with the copies that proposals will make. Callers should propose nothing more for now. */
   isBehind(): boolean;
   /** True if more is waiting than the standby receives in a moment. Callers should propose little for now. */
   isCongested(): boolean;

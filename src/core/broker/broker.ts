@@ -168,6 +168,19 @@ export class Broker {
     return costOf(op, this.#state);
   }
 
+  /** Roughly the number of copies that the commits of prepared branches in this batch would make now. */
+  copiesOfCommits(body: Buffer): number {
+    if (this.#state.branches.use.count === 0) return 0;
+    let copies = 0;
+    try {
+      for (const op of decodeOps(body))
+        if (this.#state.branches.committedBy(op) !== null) copies += this.costOf(op);
+    } catch {
+      // `apply` reports an operation that can't be read.
+    }
+    return copies;
+  }
+
   /**
    * Replaces the whole state with a stored one. Later entries follow with `apply`. Queued messages stay in
    * the store: until the next `load`, the broker reads them from `reader` when it needs them.

@@ -2,9 +2,10 @@
  * Periodically writes the state of committed entries to disk, and lets the journal drop entries that are no longer
  * needed. A message that is published and consumed between two checkpoints is never written to the state files.
  * Queued messages stay in memory until a checkpoint has stored them. If too much arrives during a checkpoint,
- * publishers wait. Source: PROTOCOL.md §1 (state), §5 (trimming).
+ * publishers wait, and then the committed entries too. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
 import { DamageError, isBug, turnsOf, type Clock } from '../../base/index.ts';
+import { MESSAGE_MEMORY_BYTES } from '../../core/broker/index.ts';
 import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
@@ -32,6 +33,8 @@ const EARLY_FRACTION = 1 / 20;
 const CHANGED_BODIES_MAX = 10_000;
 /** A read-only store writes no checkpoints, so their memory is free for more messages. */
 const READ_ONLY_FILL_MAX = 2;
+/** Entries wait when the unsaved messages have this many times `freshBytesMax`. Backpressure stops most loads before that. */
+const APPLY_FILL_MAX = 3;
 
 export class Checkpointer {
   readonly #replica: Replica;
@@ -85,6 +88,21 @@ export class Checkpointer {
       : this.#inProgress !== null && this.#fill >= 1;
     if (isBehind) this.#wasBehind = true;
     return isBehind;
+  }
+
+  /** Returns true if entries of this cost (see `Broker.costOf`) would fill a checkpoint with their copies of messages. */
+  isFilledBy(steps: number): boolean {
+    return steps * MESSAGE_MEMORY_BYTES >= this.#times.freshBytesMax;
+  }
+
+  /** Returns null if there is memory to apply another entry, or if no checkpoint can come. Otherwise resolves after the next one. */
+  waitForMemory(): Promise<void> | null {
+    if (this.unsavedBytes < APPLY_FILL_MAX * this.#times.freshBytesMax) return null;
+    if (this.#inProgress !== null || this.#bytes === 0 || this.#isStopped) return this.#inProgress;
+    // A large transaction and its checkpoint must not share a turn.
+    return new Promise<void>((resolve) => this.#clock.soon(resolve)).then(
+      () => this.#inProgress ?? this.#begin(),
+    );
   }
 
   /** Resolves when checkpoints have caught up. */

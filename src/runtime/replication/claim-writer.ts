@@ -56,6 +56,8 @@ export class ClaimWriter {
   #head = 0;
   /** Size of the entries that were sealed and not yet applied. */
   #bytes = 0;
+  /** Their cost: see `Broker.costOf`. */
+  pendingSteps = 0;
   readonly #firstSeq: Seq;
   #resolveOpened = (): void => undefined;
   /** Resolves when the claim's first entry is applied, and with it all earlier entries. */
@@ -86,9 +88,10 @@ export class ClaimWriter {
       nextSeq: () => this.#newest.seq + 1,
       isCurrent,
       isCommitted: () => replica.committedSeq >= replica.lastSeq,
-      seal: (writer) => {
+      seal: (writer, steps) => {
         const entry = this.#seal(writer, 'batch');
         this.#bytes += entry.bytes.length;
+        this.pendingSteps += steps;
         return entry;
       },
       write: (batches) => this.#write(batches),
@@ -251,6 +254,7 @@ export class ClaimWriter {
     this.#pending[this.#head] = null;
     this.#head += 1;
     this.#bytes -= entry.bytes.length;
+    this.pendingSteps -= oldest.steps;
     if (this.#head > 256 && this.#head * 2 > this.#pending.length) {
       this.#pending = this.#pending.slice(this.#head);
       this.#head = 0;

@@ -47,9 +47,10 @@ const SLOW_DISK = { msMin: 4, writesMin: 8 } as const;
 const WAIT_MS_MAX = 20;
 
 export type CommitCallback = ((outcome: OpOutcome) => void) | null;
-/** An entry, with the callback and the client of each of its operations, and the time at which it was sealed. */
+/** An entry, with the callback and the client of each of its operations, its cost, and the time at which it was sealed. */
 export type SealedBatch = Readonly<{
   entry: Entry;
+  steps: number;
   at: number;
   callbacks: readonly CommitCallback[];
   proposers: readonly (Proposer | undefined)[];
@@ -65,7 +66,7 @@ export type GroupCommitDeps = Readonly<{
   /** The number that the next entry gets. */
   nextSeq: () => number;
   /** Turns the written operations into the next entry. */
-  seal: (writer: ByteWriter) => Entry;
+  seal: (writer: ByteWriter, steps: number) => Entry;
   /** Gives entries to the journal; `written` is called once they are durable. */
   write: (batches: readonly SealedBatch[]) => void;
 }>;
@@ -306,7 +307,7 @@ export class GroupCommit {
 
   #seal(): void {
     if (this.#callbacks.length === 0) return;
-    const [callbacks, proposers] = [this.#callbacks, this.#proposers];
+    const [callbacks, proposers, steps] = [this.#callbacks, this.#proposers, this.#steps];
     this.#callbacks = [];
     this.#proposers = [];
     this.#steps = 0;
@@ -317,7 +318,7 @@ export class GroupCommit {
     const now = this.#deps.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;
-    this.#sealed.push({ entry: this.#deps.seal(this.#writer), at: now, callbacks, proposers });
+    this.#sealed.push({ entry: this.#deps.seal(this.#writer, steps), steps, at: now, callbacks, proposers });
   }
 
   /** Entries are small so that none takes long to apply. They share a write and its sync. */

@@ -5,15 +5,22 @@
  */
 import {
   assert,
+  countText,
   errorText,
   isBug,
+  LIMITS,
   turnsOf,
   visibleText,
   type Clock,
   type Log,
   type TurnBudget,
 } from '../../base/index.ts';
-import { OperationError, type Broker, type OpOutcome } from '../../core/broker/index.ts';
+import {
+  MESSAGE_MEMORY_BYTES,
+  OperationError,
+  type Broker,
+  type OpOutcome,
+} from '../../core/broker/index.ts';
 import {
   covers,
   higherOf,
@@ -41,6 +48,8 @@ import { StoreIntegrity } from './store-integrity.ts';
 const CACHE_BYTES = 32 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 const BUG_TEXT_MAX = 200;
+/** Time for the log to write a line, before a step that may end the process. */
+const LOG_MS = 500;
 
 export type ReplicaEvents = Readonly<{
   /**
@@ -48,6 +57,8 @@ export type ReplicaEvents = Readonly<{
    * applies.
    */
   applied: (entry: Entry, outcomes: readonly OpOutcome[]) => void;
+  /** Asked between entries. Returns null if there is memory to apply another; otherwise ask again when it has resolved. */
+  waitForMemory?: () => Promise<void> | null;
   /** An append to the journal begins. Returns false if it must not block the process. */
   appending?: () => boolean;
   /** An append to the journal is durable, and has taken this long. */
@@ -97,6 +108,7 @@ export class Replica {
   /** The last change of the identity; the next one waits for it. */
   #identifying: Promise<void> = Promise.resolve();
   #hasFailed = false;
+  #isClosing = false;
   readonly #pins = new Map<object, Seq>();
 
   private constructor({ root, broker, log, clock, program, stackOf, events }: ReplicaDeps, store: Store) {
@@ -314,14 +326,14 @@ export class Replica {
   readonly #applyFromMemory = (): void => {
     while (this.#appliedSeq < this.#committedSeq) {
       const entry = this.cache.at(this.#appliedSeq + 1);
-      if (entry === null) return;
+      if (entry === null || this.#waitForMemory() !== null) return;
       this.#apply(entry);
       if (this.#budget.isSpent) return;
     }
   };
 
   async #replayJournal(): Promise<void> {
-    while (this.#appliedSeq < this.#committedSeq && !this.#hasFailed) {
+    while (this.#appliedSeq < this.#committedSeq && !this.#isStopped()) {
       const from = seq(this.#appliedSeq + 1);
       if (this.cache.at(from) !== null) {
         await this.#nextTurn();
@@ -334,17 +346,42 @@ export class Replica {
       if (entries === null)
         return this.fail(new JournalError(`entry ${from} can't be read from the journal`));
       for (const entry of entries) {
-        if (this.#budget.isSpent) await this.#nextTurn();
+        if (this.#budget.isSpent || this.#waitForMemory() !== null) await this.#nextTurn();
+        if (this.#warnIfLarge(entry))
+          await new Promise<void>((resolve) => this.#clock.after(LOG_MS, resolve));
         // The store may have been replaced in the meantime.
-        if (store !== this.#store) break;
+        if (store !== this.#store || this.#isStopped()) break;
         if (entry.seq === this.#appliedSeq + 1 && entry.seq <= this.#committedSeq)
           this.#budget.charge(() => this.#apply(entry));
       }
     }
   }
 
-  #nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#budget.later(resolve));
+  #isStopped(): boolean {
+    return this.#hasFailed || this.#isClosing;
+  }
+
+  /** A pair that is upgrading commits a prepared branch in one entry, whatever that costs. Returns true if it has logged that. */
+  #warnIfLarge(entry: Entry): boolean {
+    const copies = entry.kind === 'batch' ? this.broker.copiesOfCommits(entry.body) : 0;
+    if (copies <= 2 * LIMITS.copiesPerTransaction) return false;
+    const mib = Math.ceil((copies * MESSAGE_MEMORY_BYTES) / 2 ** 20) + 256;
+    this.#log.write({
+      level: 'warn',
+      code: 'LS_STORE_LARGE_ENTRY',
+      text: `Entry ${entry.seq} commits an XA branch with about ${countText(Math.round(copies))} copies of messages, which needs ${mib} MiB of memory once. If this server runs out of memory now, start it with at least that much and with NODE_OPTIONS=--max-old-space-size=${mib}`,
+    });
+    return true;
+  }
+
+  #waitForMemory(): Promise<void> | null {
+    return this.#events.waitForMemory?.() ?? null;
+  }
+
+  /** Resolves in a turn that has time and memory for an entry. */
+  async #nextTurn(): Promise<void> {
+    for (let wait = this.#waitForMemory(); wait !== null; wait = this.#waitForMemory()) await wait;
+    await new Promise<void>((resolve) => this.#budget.later(resolve));
   }
 
   #apply(entry: Entry): void {
@@ -465,7 +502,9 @@ export class Replica {
       await this.#orNever(journal.trim(this.trimmable(state.appliedSeq), 'everything'));
   }
 
+  /** Leaves the entries that are not applied yet for the next start. */
   async close(): Promise<void> {
+    this.#isClosing = true;
     await this.#appending;
     await this.#applying;
     await this.integrity.release();

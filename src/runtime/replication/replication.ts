@@ -145,7 +145,10 @@ export class Replication {
       flushPending: () => this.#claim()?.batches.flushPending(),
       idle: () => this.#claim()?.idle() ?? Promise.resolve(),
       pendingBytes: () => this.#claim()?.pendingBytes ?? 0,
-      isBehind: () => this.#checkpointer.isBehind() || (this.#lowDisk?.mayBeFull ?? false),
+      isBehind: () =>
+        this.#checkpointer.isBehind() ||
+        this.#checkpointer.isFilledBy(this.#claim()?.pendingSteps ?? 0) ||
+        (this.#lowDisk?.mayBeFull ?? false),
       isCongested: () => this.#leader?.isCongested ?? false,
       isDiskFull: () => this.#lowDisk?.isDiskFull ?? false,
     };
@@ -184,6 +187,8 @@ export class Replication {
         applied: (entry, outcomes) => {
           late.replication?.applied(entry, outcomes);
         },
+        waitForMemory: () =>
+          late.replication === null ? null : late.replication.#checkpointer.waitForMemory(),
         appending: () => late.replication?.writes.begin('append') ?? true,
         appended: (ms) => {
           late.replication?.writes.end('append');
@@ -268,7 +273,9 @@ export class Replication {
 
   /** Returns a consistent copy of the store for operators, while the server continues to run. */
   copy(): Promise<StoreCopy> {
-    return copyOf(this.replica, () => this.#checkpointer.checkpoint(), this.#deps.clock);
+    const { clock, log } = this.#deps;
+    const [checkpoint, isDiskFull] = [() => this.checkpoint(), () => this.pipeline.isDiskFull()] as const;
+    return copyOf(this.replica, { checkpoint, isDiskFull, clock, log });
   }
 
   /** Ends all sessions and waits until the journal writer is idle and the whole journal is durable. */

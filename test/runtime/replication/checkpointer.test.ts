@@ -43,7 +43,7 @@ class CheckpointFixture {
   caughtUp = 0;
   readonly failures: string[] = [];
 
-  static async begin(times: Partial<CheckpointTimes> = {}): Promise<CheckpointFixture> {
+  static async begin(times: Partial<CheckpointTimes> = {}, waits = false): Promise<CheckpointFixture> {
     const fixture = new CheckpointFixture();
     const replica = await Replica.open({
       root: new SimStoreRoot(fixture.disk),
@@ -52,6 +52,7 @@ class CheckpointFixture {
       clock: STANDING,
       events: {
         applied: (entry) => fixture.#late.checkpointer?.applied(entry.bytes.length),
+        waitForMemory: () => (waits ? fixture.checkpointer.waitForMemory() : null),
         diskFailed: (why) => fixture.failures.push(why),
       },
     });
@@ -137,6 +138,21 @@ test('while the disk is not done with a checkpoint as much may come again, and n
   await fixture.checkpointer.checkpoint();
   expect(fixture.stored).toBe(fixture.applied);
   expect(fixture.broker.stats().queuedMessages).toBe(20);
+});
+
+test('committed entries wait for a checkpoint, unless none can come', async () => {
+  const fixture = await CheckpointFixture.begin({}, true);
+  fixture.disk.holdSyncs();
+  fixture.come(200);
+  await new Promise(setImmediate);
+  expect(fixture.checkpointer.unsavedBytes).toBeLessThan(3.2 * TIMES.freshBytesMax);
+  expect(fixture.applied).toBeLessThan(30);
+  fixture.disk.releaseSyncs();
+  await fixture.replica?.applied();
+  await fixture.checkpointer.pause();
+  fixture.come(100);
+  await fixture.replica?.applied();
+  expect(fixture.broker.stats().queuedMessages).toBe(300);
 });
 
 test('a read-only store accepts twice as much as a checkpoint holds, and then publishers wait', async () => {

@@ -26,7 +26,7 @@ export interface Checkpointable {
 type Held = Readonly<{ message: Message; bytes: number }>;
 
 /** Approximate memory that a message uses in addition to its payload. */
-const MESSAGE_MEMORY_BYTES = 300;
+export const MESSAGE_MEMORY_BYTES = 300;
 
 /** Fewer pages are not worth the syncs of an early checkpoint. */
 const BACKLOG_PAGES_MIN = 8;
