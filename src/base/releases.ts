@@ -8,6 +8,7 @@ export const NEEDS_CURRENT_FORMAT: readonly string[] = [
   'direct delivery of messages from clients with a failover URL',
   'wills for full queues',
   'keeping the messages of prepared XA branches in queues with dropOldest',
+  'committing an XA branch with very many subscribers in parts',
 ];
 
 const numbersOf = (release: string): string => release.replace(/[-+].*/, '');

@@ -47,7 +47,9 @@ type WithoutMessage =
   | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend' | 'configureSession');
 
 type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
-type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaResolve' }>;
+type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaCommitPart' | 'xaResolve' }>;
+/** `sent`: the number of its sends that parts of its commit have offered. */
+type Prepared = Readonly<{ place: OpId; op: Extract<XaOp, { type: 'xaPrepare' }>; sent: number }>;
 /** The messages of an operation, by their op IDs. Null: it is not offered there. */
 type Offers = readonly (Pick<JournalMessage, 'content' | 'duplicateId' | 'queue'> | null)[];
 
@@ -59,9 +61,8 @@ export class JournalMessageReader {
   /** By connection: the time of its first send since the last gap, and how many of its next messages were read already. */
   readonly #senders = new Map<number, { readonly since: number; repeats: number }>();
   /** The branches without an outcome so far, by their XID. */
-  readonly #prepared = new Map<string, Readonly<{ place: OpId; op: Extract<XaOp, { type: 'xaPrepare' }> }>>();
-  /** The XIDs of branches that were prepared before the first entry, and committed since. */
-  readonly earlierCommits: string[] = [];
+  readonly #prepared = new Map<string, Prepared>();
+  readonly #earlierCommits = new Set<string>();
   #lastSeq = 0;
   #submissions = 0;
   #after: number | null = null;
@@ -70,6 +71,11 @@ export class JournalMessageReader {
 
   /** The earliest and latest time found in the entries so far. */
   times: Readonly<{ first: number; last: number }> | null = null;
+
+  /** The XIDs of branches that were prepared before the first entry, and committed since. */
+  get earlierCommits(): string[] {
+    return [...this.#earlierCommits];
+  }
 
   /** `failed`: as in `TailNote`. */
   read({ kind, body, seq }: Entry, failed?: TailNote['failed']): JournalMessage[] {
@@ -106,13 +112,13 @@ export class JournalMessageReader {
     return found;
   }
 
-  /** Returns the messages of the XA branches that have no outcome. Call it after the last entry. */
-  inDoubt(): JournalMessage[] {
-    return [...this.#prepared.values()].flatMap(({ place: { seq, index }, op }) =>
-      op.sends.map(({ content }, n) => ({
-        place: { seq, index: index + n },
+  /** Returns the messages of the XA branches that have not ended. Those of a commit that has begun are not in doubt. Call it after the last entry. */
+  unfinished(): JournalMessage[] {
+    return [...this.#prepared.values()].flatMap(({ place: { seq, index }, op, sent }) =>
+      op.sends.slice(sent).map(({ content }, n) => ({
+        place: { seq, index: index + sent + n },
         content,
-        isInDoubt: true as const,
+        ...(sent === 0 && { isInDoubt: true as const }),
         after: op.at,
       })),
     );
@@ -120,26 +126,34 @@ export class JournalMessageReader {
 
   #offersOf(op: Op, place: OpId): Offers {
     if (op.type === 'transact' || op.type === 'submit') return this.#sentBy(op);
-    if (op.type === 'xaPrepare' || op.type === 'xaResolve') return this.#ofBranch(op, place);
+    if (op.type === 'xaPrepare' || op.type === 'xaCommitPart' || op.type === 'xaResolve')
+      return this.#ofBranch(op, place);
     const content = this.#contentOf(op);
     return [content && { content, ...(op.type === 'send' && { queue: op.name }) }];
   }
 
   #ofBranch(op: XaOp, place: OpId): Offers {
-    const prepared = this.#prepared.get(op.xid)?.op;
-    this.#prepared.delete(op.xid);
+    const prepared = this.#prepared.get(op.xid);
+    if (op.type !== 'xaCommitPart') this.#prepared.delete(op.xid);
     if (op.type === 'xaPrepare') {
       // The caller reuses the bytes of the entry.
       const sends = op.sends.map(({ content, duplicateId }) => ({
         content: { ...content, payload: ownCopy(content.payload), properties: ownCopy(content.properties) },
         duplicateId,
       }));
-      this.#prepared.set(op.xid, { place, op: { ...op, sends } });
+      this.#prepared.set(op.xid, { place, op: { ...op, sends }, sent: 0 });
       return sends.map(() => null);
     }
-    if (op.decision === 'commit' && prepared !== undefined)
-      return prepared.sends.map((send) => this.#unlessRepeated(send, { ...prepared, at: op.at }));
-    if (op.decision === 'commit' && op.sends > 0) this.earlierCommits.push(op.xid);
+    const commits = op.type === 'xaCommitPart' || op.decision === 'commit';
+    if (commits && prepared !== undefined) {
+      const { sender, sends } = prepared.op;
+      const sent = op.type === 'xaCommitPart' ? prepared.sent + op.sends : sends.length;
+      if (sent < sends.length) this.#prepared.set(op.xid, { ...prepared, sent });
+      return sends
+        .slice(prepared.sent, sent)
+        .map((send) => this.#unlessRepeated(send, { sender, at: op.at }));
+    }
+    if (commits && op.sends > 0) this.#earlierCommits.add(op.xid);
     return Array.from({ length: op.sends }, () => null);
   }
 

@@ -97,11 +97,11 @@ export async function salvageMessages(
   if (kind === 'journal') await skipTo(note?.committed ?? 0);
   if (!isEnd || kind === 'journal') await fill(Infinity);
   if (!isEnd && !(kind === 'journal' && isSameClaim)) summary.damaged += 1;
-  const inDoubt = found.inDoubt();
-  if (inDoubt.length > 0)
-    await take(
-      inDoubt.map((one) => ({ ...one, claimId: claimId(`${claimAt(claims, one.place.seq)}/in-doubt`) })),
-    );
+  const unfinished = found.unfinished().map((one) => ({
+    ...one,
+    claimId: claimId(`${claimAt(claims, one.place.seq)}/${one.isInDoubt ? 'in-doubt' : 'committing'}`),
+  }));
+  if (unfinished.length > 0) await take(unfinished);
   return {
     evidence: summary.isAcknowledged ? 'acknowledged' : (note?.evidence ?? 'possible'),
     times: found.times,

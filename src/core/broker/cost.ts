@@ -14,6 +14,7 @@ import type { MessageQueue } from './queues/queue.ts';
 import { GROUP_STEPS, type Router } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
+import { payloadBytesOf } from './xa/stored-branch.ts';
 
 /** One step each for changing a tree, looking up retained messages and answering. */
 const SUBSCRIPTION_STEPS = 3;
@@ -33,10 +34,11 @@ export function costOf(op: Op, state: State): number {
     case 'transact':
     case 'xaPrepare':
       return costOfWork(op, router);
+    case 'xaCommitPart':
     case 'xaResolve': {
-      const branch = branches.get(op.xid);
+      const work = branches.workOf(op);
       // Its messages count as if the entry had them, because the next checkpoint writes them.
-      return branch?.stage === 'prepared' ? costOfWork(branch, router) + branch.value.length / STEP_BYTES : 1;
+      return work === null ? 1 : costOfWork(work, router) + payloadBytesOf(work) / STEP_BYTES;
     }
     case 'publishWill':
     case 'fireWill': {

@@ -79,6 +79,7 @@ export class OpApplier {
         return APPLIED;
       case 'xaJoin':
       case 'xaPrepare':
+      case 'xaCommitPart':
       case 'xaResolve':
       case 'xaForget':
         return this.#xa.apply(op, opId);

@@ -41,6 +41,8 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'transact':
     case 'xaPrepare':
       return transacted(op, broker);
+    case 'xaCommitPart':
+      return one('command', `commit a part of the XA branch ${op.xid}`);
     case 'xaResolve':
       return one('command', `${op.decision === 'commit' ? 'commit' : 'roll back'} the XA branch ${op.xid}`);
     case 'publishWill':

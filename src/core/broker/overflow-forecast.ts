@@ -113,6 +113,7 @@ export class OverflowForecast {
       case 'submit':
         return this.#roughDrops(op.content, pendingBytes);
       case 'transact':
+      case 'xaCommitPart':
       case 'xaResolve':
         return (
           this.#workOf(op)?.sends.reduce(

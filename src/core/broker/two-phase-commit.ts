@@ -11,9 +11,10 @@ import { TEMPORARY_DROPS } from './queues/drops.ts';
 import type { State } from './state.ts';
 import { MESSAGE_GONE, type Submissions } from './submissions.ts';
 import { isUnresolved } from './xa/branches.ts';
-import { preparedBranch, type PreparedBranch } from './xa/stored-branch.ts';
+import { preparedBranch, type PendingBranch } from './xa/stored-branch.ts';
 
 type Resolve = Extract<XaOp, { type: 'xaResolve' }>;
+type Part = Extract<XaOp, { type: 'xaCommitPart' }>;
 
 export const TOO_MANY_BRANCHES = { type: 'rejected', why: 'branches', address: '' } as const;
 
@@ -42,9 +43,11 @@ export class TwoPhaseCommit {
         return { type: 'applied' };
       case 'xaPrepare':
         return isUnresolved(known) ? MESSAGE_GONE : this.#prepare(op, opId);
+      case 'xaCommitPart':
       case 'xaResolve': {
-        const branch = branches.resolvedBy(op);
-        return branch === null ? { type: 'absent' } : this.#resolve(branch, op, opId);
+        const work = branches.workOf(op);
+        if (work === null) return { type: 'absent' };
+        return op.type === 'xaResolve' ? this.#resolve(work, op, opId) : this.#commitPart(work, op, opId);
       }
       case 'xaForget':
         if (known?.stage === 'joined') branches.delete(xid);
@@ -69,12 +72,24 @@ export class TwoPhaseCommit {
     return { type: 'accepted', duplicates: 0 };
   }
 
-  #resolve(branch: PreparedBranch, op: Resolve, opId: OpId): SubmitOutcome {
+  #commitPart(part: PendingBranch, { xid, isHeuristic, sends, at }: Part, opId: OpId): SubmitOutcome {
+    const { branches, groups } = this.#state;
+    branches.advance(
+      part.stage === 'committing'
+        ? { ...part.progress, sent: part.progress.sent + sends }
+        : { stage: 'progress', opId, xid, isHeuristic, sent: sends },
+    );
+    for (const { queue, numbers } of part.settles) groups.at(queue)?.applySettle(numbers);
+    return { type: 'accepted', duplicates: this.#send(part, { decision: 'commit', at }, opId) };
+  }
+
+  #resolve(branch: PendingBranch, op: Resolve, opId: OpId): SubmitOutcome {
     const { branches, groups } = this.#state;
     const { xid, request, user, clientId, at, settles } = branch;
     const { decision } = op;
+    const { isHeuristic } = branch.stage === 'committing' ? branch.progress : op;
     branches.set(
-      op.isHeuristic
+      isHeuristic
         ? { stage: 'heuristic', opId, xid, request, decision, user, clientId, at }
         : { stage: 'completed', opId, xid, request, decision },
     );
@@ -86,7 +101,11 @@ export class TwoPhaseCommit {
   }
 
   /** Returns the number of duplicates. */
-  #send({ sender, sends }: PreparedBranch, { decision, at }: Resolve, { seq, index }: OpId): number {
+  #send(
+    { sender, sends }: PreparedWork,
+    { decision, at }: Pick<Resolve, 'decision' | 'at'>,
+    { seq, index }: OpId,
+  ): number {
     const { duplicateIds, router, drops } = this.#state;
     let duplicates = 0;
     for (const [n, send] of sends.entries()) {

@@ -32,10 +32,11 @@ export function branchWording({ count, clientId, ageMs }: BranchFact) {
   };
 }
 
-export const BRANCH_STATES = ['prepared', 'heuristicCommit', 'heuristicRollback'] as const;
+export const BRANCH_STATES = ['prepared', 'committing', 'heuristicCommit', 'heuristicRollback'] as const;
 
 export const BRANCH_STATE_TEXTS: Readonly<Record<(typeof BRANCH_STATES)[number], string>> = {
   prepared: 'prepared',
+  committing: 'being committed',
   heuristicCommit: 'committed by an operator',
   heuristicRollback: 'rolled back by an operator',
 };

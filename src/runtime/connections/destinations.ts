@@ -8,7 +8,7 @@ import type { VirtualTopics } from '../../base/index.ts';
 import type {
   BranchTerms,
   Op,
-  PreparedBranch,
+  PendingBranch,
   ConsumerOptions,
   DeclaredQueueView,
   QueueConsumer,
@@ -178,13 +178,8 @@ export interface Destinations {
   /** Returns what to submit instead of a delayed message for a topic, so that it is published when it is due. */
   publishLater(submission: Submission, container: string): Submission;
   beginTransaction(terms?: TransactionTerms): Transaction;
-  /** Proposes to end a prepared branch. `done` learns if this was its first outcome. `session`: as in `Sender`. */
-  resolve(
-    branch: PreparedBranch,
-    terms: Resolution,
-    done: (isFirst: boolean) => void,
-    session?: object,
-  ): void;
+  /** Ends a prepared branch, unless that has begun already. At the end, `done` learns if this call has decided it. `session`: as in `Sender`. */
+  resolve(branch: PendingBranch, terms: Resolution, done: (isFirst: boolean) => void, session?: object): void;
 }
 
 export type CommitTerms = Readonly<{

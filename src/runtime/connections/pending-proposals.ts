@@ -22,6 +22,7 @@ export type PendingProposalsDeps = Readonly<{
 const isRemoval = (op: Op): boolean =>
   op.type === 'settle' ||
   op.type === 'settleShared' ||
+  op.type === 'xaCommitPart' ||
   op.type === 'xaResolve' ||
   (op.type === 'transact' && op.settles.length > 0);
 

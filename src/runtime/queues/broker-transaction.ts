@@ -93,8 +93,15 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     this.#waiter?.giveUp();
   }
 
+  /** Checks the limits again, because subscribers may have come since `commit`. */
+  #proposeAfterWait(commit: Commit, current = this.#withCurrentIds(commit.work)): void {
+    const why = this.#exceededLimit(current);
+    if (why === null) this.#propose(commit, current);
+    else commit.finish({ type: 'rejected', why, address: '' });
+  }
+
   /** `current`: its work with the current IDs. */
-  #propose(commit: Commit, current = this.#withCurrentIds(commit.work)): void {
+  #propose(commit: Commit, current: Work): void {
     const { work, finish, branch } = commit;
     const { broker, pairClock, whyNoMemory } = this.#context;
     const at = pairClock.now();
@@ -115,7 +122,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
       }
       const sends = work.sends.filter(({ content }) => this.#temporaryAt(content.address) !== 'ended');
       this.#droppedReplies += work.sends.length - sends.length;
-      if (sends.length < work.sends.length) this.#propose({ ...commit, work: { ...work, sends } });
+      if (sends.length < work.sends.length) this.#proposeAfterWait({ ...commit, work: { ...work, sends } });
       else this.#waitOrFinish(commit, outcome);
     });
   }
@@ -142,7 +149,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
         turnsOf(clock).count(work.sends.length + this.size);
         const current = this.#withCurrentIds(work);
         const full = spaceGate.whyFull(current);
-        if (full === null) leave(() => this.#propose(commit, current));
+        if (full === null) leave(() => this.#proposeAfterWait(commit, current));
         else if (full.address !== rejection.address) leave(() => this.#waitOrFinish(commit, full));
       },
       giveUp: () => leave(() => finish(rejection)),

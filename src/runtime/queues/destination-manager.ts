@@ -20,8 +20,7 @@ import {
   type ConsumerOptions,
   type DeclaredQueue,
   type DeclaredQueueView,
-  type OpOutcome,
-  type PreparedBranch,
+  type PendingBranch,
   type QueueConsumer,
   type QueuePolicy,
   type Rejection,
@@ -46,8 +45,9 @@ import {
   type Transaction,
   type TransactionTerms,
 } from '../connections/index.ts';
+import { BranchResolver } from './branch-resolver.ts';
 import { BrokerTransaction } from './broker-transaction.ts';
-import { proposeSends, storeDirectBefore } from './refused-sends.ts';
+import { proposeSends } from './refused-sends.ts';
 import {
   automaticQueue,
   dropAccountOf,
@@ -83,6 +83,8 @@ export type DestinationManagerDeps = Readonly<{
   virtualTopicOf?: VirtualTopics | undefined;
   /** See `FormatsInUse.isCurrent`. */
   isCurrent: () => boolean;
+  /** Absent: `COMMIT_PART_COPIES`. */
+  commitPartCopies?: number | undefined;
   drops: Pick<DropTotals, 'ended'>;
   metadata: Parameters<typeof subscriberNameOf>[0];
 }>;
@@ -106,6 +108,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   readonly #context: ConnectionContext;
   readonly #changes: QueueChanges;
   readonly #duplicates: DuplicateReporter;
+  readonly #branches: BranchResolver;
   readonly #unused: UnusedQueues;
   readonly #selectors: TotalLimit;
   readonly #annotations: TotalLimit;
@@ -126,6 +129,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#context = context;
     this.#changes = new QueueChanges(context);
     this.#duplicates = new DuplicateReporter(context);
+    this.#branches = new BranchResolver(context, this.#duplicates, deps.commitPartCopies);
     const { broker, clock } = context;
     this.#selectors = new TotalLimit(LIMITS.selectorsBytes, clock, () =>
       broker.groupDispatch.sizeOf('selectors'),
@@ -174,10 +178,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   undrained(): void {
     this.#phase = 'serving';
+    this.#branches.resume();
   }
 
   claimed(): void {
     this.#unused.begin();
+    this.#branches.resume();
   }
 
   delivered(): void {
@@ -196,6 +202,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#context.broker.queues.onEnded = null;
     this.#phase = 'serving';
     this.#changes.clear();
+    this.#branches.clear();
     this.#unused.end();
     this.#selectors.forget();
     this.#annotations.forget();
@@ -494,23 +501,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   resolve(
-    { xid, sender, sends }: PreparedBranch,
+    branch: PendingBranch,
     terms: Resolution,
     done: (isFirst: boolean) => void,
     session?: object,
   ): void {
-    const { pairClock, propose } = this.#context;
-    storeDirectBefore(this.#context, sends);
-    const resolved = (outcome: OpOutcome): void => {
-      if (outcome.type === 'accepted' && outcome.duplicates > 0)
-        this.#duplicates.report(sender, sends, outcome.duplicates);
-      done(outcome.type === 'accepted');
-    };
-    propose(
-      { type: 'xaResolve', xid, sends: sends.length, at: pairClock.now(), ...terms },
-      resolved,
-      session,
-    );
+    this.#branches.resolve(branch, terms, done, session);
   }
 
   /** A message may have waited, or been in an open transaction, while its empty queue was evicted. */

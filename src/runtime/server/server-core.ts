@@ -110,6 +110,8 @@ export type ServerSettings = Readonly<{
   durableSubscriptions?: DurableSubscriptionOptions;
   queueSettings?: QueuePatterns;
   virtualTopicOf?: VirtualTopics | undefined;
+  /** The simulator lowers it. */
+  commitPartCopies?: number | undefined;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -390,6 +392,7 @@ export class ServerCore {
               drops,
               metadata: this.metadata,
               virtualTopicOf: settings.virtualTopicOf,
+              commitPartCopies: settings.commitPartCopies,
             },
             context,
           ));

@@ -3,11 +3,12 @@ import * as z from 'zod';
 import { listOf, resultSchema, timestamp, type ApiRefusal } from '../../admin/index.ts';
 import { isUtf8, LIMITS } from '../../base/index.ts';
 import {
+  isPending,
   isUnresolved,
   queueAddress,
   type Broker,
   type DeclaredQueueView,
-  type PreparedBranch,
+  type PendingBranch,
   type UnresolvedBranch,
 } from '../../core/broker/index.ts';
 import { xidFrom } from '../../core/openwire/index.ts';
@@ -33,7 +34,9 @@ const branchSchema = z.object({
     .describe('Its manager may have committed it in the history that `force-active` gave up.'),
   sends: listOf(
     z.object({ kind: z.enum(['queue', 'topic']), name: z.string(), messages: z.number(), bytes: z.number() }),
-  ).describe(`By destination, up to ${LISTED_MAX}. Empty once an operator has decided.`),
+  ).describe(
+    `By destination, up to ${LISTED_MAX}. Empty once an operator has decided. While it is being committed, those that remain.`,
+  ),
   receives: listOf(
     z.object({ queue: z.string(), messages: z.number(), numbers: listOf(z.number()) }),
   ).describe(`The same for the messages that it has locked, with up to ${LISTED_MAX} of their numbers.`),
@@ -92,6 +95,8 @@ export const transactionCommandEndpoint = endpoint({
           : doneResult({});
     // An operator repeats a command whose answer was lost.
     if (branch?.stage === 'heuristic' && branch.decision === type) return doneResult({});
+    if (branch?.stage === 'committing' && branch.progress.isHeuristic && type === 'commit')
+      return doneResult({});
     if (branch?.stage !== 'prepared') return stateRefusal(server.broker, xid);
     const isFirst = await withCommitTimeout(
       server.clock,
@@ -106,7 +111,7 @@ export const transactionCommandEndpoint = endpoint({
 export function branchReport({ branches }: Broker): BranchReport | undefined {
   const { count } = branches.use;
   if (count === 0) return undefined;
-  const prepared = [...branches.unresolved()].filter(({ stage }) => stage === 'prepared');
+  const prepared = [...branches.unresolved()].filter(isPending);
   const [first] = prepared;
   return {
     prepared: prepared.length,
@@ -142,11 +147,7 @@ function stateRefusal({ branches }: Broker, xid: string): ApiRefusal {
 }
 
 const stateOf = (branch: UnresolvedBranch): BranchView['state'] =>
-  branch.stage === 'prepared'
-    ? 'prepared'
-    : branch.decision === 'commit'
-      ? 'heuristicCommit'
-      : 'heuristicRollback';
+  isPending(branch) ? branch.stage : branch.decision === 'commit' ? 'heuristicCommit' : 'heuristicRollback';
 
 /** Managers put their own name into the global part, often beside a binary counter. */
 function textOf(xid: string): string | null {
@@ -157,7 +158,7 @@ function textOf(xid: string): string | null {
 
 function viewOf({ broker, amqp }: ServerContext, branch: UnresolvedBranch): BranchView {
   const { xid, user, clientId, at } = branch;
-  const isPrepared = branch.stage === 'prepared';
+  const isPrepared = isPending(branch);
   return {
     xid,
     xidText: textOf(xid),
@@ -176,7 +177,7 @@ function viewOf({ broker, amqp }: ServerContext, branch: UnresolvedBranch): Bran
   };
 }
 
-function sendsOf({ sends }: PreparedBranch): BranchView['sends'] {
+function sendsOf({ sends }: PendingBranch): BranchView['sends'] {
   const totals = new Map<string, { messages: number; bytes: number }>();
   for (const { content } of sends) {
     const { messages, bytes } = totals.get(content.address) ?? { messages: 0, bytes: 0 };

@@ -249,6 +249,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
       at,
     },
   ],
+  xaCommitPart: [3, { xid, isHeuristic: fc.boolean(), sends: fc.constantFrom(1, 1, 2), at }],
   xaForget: [1, { xid }],
 };
 

@@ -32,6 +32,15 @@ const resolve = (xid: string, decision: 'commit' | 'rollback', more: object = {}
   ...more,
 });
 
+const part = (xid: string, more: object = {}): Op => ({
+  type: 'xaCommitPart',
+  xid,
+  isHeuristic: false,
+  sends: 1,
+  at: 2,
+  ...more,
+});
+
 function withOrders(bounds: object = {}, terms: object = {}) {
   const store = new MemoryStore();
   const committer = new Committer();
@@ -121,6 +130,48 @@ test('messages get their subscribers and their check for duplicates at the commi
   ]);
 });
 
+test('a commit that has begun outlasts a restart, and can be neither undone nor doubled', () => {
+  const { broker, outcomes, texts, restarted } = withOrders();
+  const sends = [...'cdec'].map((text) => send('$queue/orders', text, text));
+  outcomes(prepare('x', sends, [0]), prepare('y', []));
+  const { bytes } = broker.branches.use;
+  for (const expected of ['bc', 'bcd']) {
+    outcomes(part('x', { isHeuristic: expected === 'bc' }));
+    const other = restarted();
+    expect([texts('orders').join(''), other.digest(), other.branches.use.bytes]).toEqual([
+      expected,
+      broker.digest(),
+      bytes,
+    ]);
+    expect(Array.from(other.branches.unresolved(), ({ stage }) => stage)).toEqual(['committing', 'prepared']);
+    expect(other.branches.using(other.queues.get('orders'))?.xid).toBe('x');
+  }
+  expect(outcomes(resolve('x', 'rollback'), prepare('x', []), part('x', { sends: 2 }))).toEqual([
+    'absent',
+    'gone',
+    'absent',
+  ]);
+  expect(outcomes(resolve('x', 'commit'), resolve('x', 'commit'), part('x'))).toEqual([
+    'accepted',
+    'absent',
+    'absent',
+  ]);
+  expect([texts('orders').join(''), restarted().digest(), broker.branches.get('x')?.stage]).toEqual([
+    'bcde',
+    broker.digest(),
+    'heuristic',
+  ]);
+});
+
+test('each message of a part has its own op ID, and the cost of a part is that of its sends', () => {
+  const { broker, outcomes } = withOrders();
+  outcomes(prepare('x', Array(100).fill(send('$queue/orders', 'c'))));
+  expect(broker.costOf(part('x', { sends: 2 }))).toBeLessThan(10);
+  outcomes(part('x', { sends: 2 }), part('x', { sends: 2 }), resolve('x', 'commit', { sends: 96 }));
+  const indexes = Array.from(broker.queues.get('orders').queue.since(2), ({ message }) => message.opId.index);
+  expect(indexes).toEqual([...Array(100).keys()]);
+});
+
 test('a rollback after force-active keeps the sends as dead letters', () => {
   const { broker, outcomes, texts } = withOrders();
   outcomes(
@@ -171,9 +222,23 @@ test('salvage offers the sends of a committed branch once, none after a rollback
   const found = entries.flatMap((ops, n) =>
     reader.read({ kind: 'batch', body: bodyOf(...ops), seq: n + 1 } as Entry),
   );
-  const lines = [...found, ...reader.inDoubt()].map(
+  const lines = [...found, ...reader.unfinished()].map(
     ({ place, content, isInDoubt }) =>
       `${place.seq}.${place.index} ${String(content.payload)}${isInDoubt ? '?' : ''}`,
   );
   expect([lines, reader.earlierCommits]).toEqual([['3.2 c1', '3.3 c2', '3.4 p', '2.1 o?'], ['earlier']]);
+});
+
+test('salvage offers each send of a commit in parts once, even if the entries end before it does', () => {
+  const reader = new JournalMessageReader();
+  const sendsOf = (xid: string): Submission[] => [1, 2, 3].map((n) => send('t', `${xid}${n}`));
+  const body = bodyOf(
+    ...[prepare('a', sendsOf('a')), prepare('b', sendsOf('b')), part('earlier'), part('earlier')],
+    ...[part('a'), part('b'), resolve('a', 'commit')],
+  );
+  const found = [...reader.read({ kind: 'batch', body, seq: 1 } as Entry), ...reader.unfinished()];
+  expect(found.map(({ content, isInDoubt }) => isInDoubt ?? String(content.payload)).join()).toBe(
+    'a1,b1,a2,a3,b2,b3',
+  );
+  expect(reader.earlierCommits).toEqual(['earlier']);
 });

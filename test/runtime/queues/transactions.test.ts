@@ -130,6 +130,21 @@ describe('a transaction', () => {
     expect(server.commitTransaction(transaction)).toBe('copies');
   });
 
+  test('is refused too if these subscribers have come while it waited for space', async () => {
+    const server = await DestinationServer.start({ autoQueues: limitsFor('*', { messagesMax: 1 }) });
+    server.send('B', ['a']);
+    const transaction = server.destinations.beginTransaction({ alwaysWaits: true });
+    for (const address of ['$queue/B', ...Array(501).fill('t')]) transaction.send(submission(address, 'm'));
+    const done = vi.fn();
+    transaction.commit(SENDER, done, { waitMs: 1_000 });
+    const selection = { filter: 't', selector: 'FALSE', isNoLocal: false, container: 'c', sharedAs: null };
+    for (let n = 0; n < 1000; n += 1)
+      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
+    server.commit({ type: 'purgeQueue', queue: server.broker.queues.get('B').opId });
+    await server.run(100);
+    expect(done.mock.calls).toMatchObject([[{ why: 'copies' }]]);
+  });
+
   test.each([
     [0, 'accepted', 0],
     [1, 'deadLetters', 2],

@@ -48,9 +48,10 @@
  *    52 xaPrepare    see xa-op.ts
  *    53 xaResolve    see xa-op.ts
  *    54 xaForget     xid
- *    55 rememberSend sender, u64 at, address, text; since journal format 8, like 56 and 57
+ *    55 rememberSend sender, u64 at, address, text; since journal format 8, like all that follow
  *    56 publishWill  as 6
  *    57 configureSession clientId, u8 1: refuse when full, u32 messages, u64 bytes
+ *    58 xaCommitPart see xa-op.ts
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -130,6 +131,7 @@ const KINDS = {
   rememberSend: 55,
   publishWill: 56,
   configureSession: 57,
+  xaCommitPart: 58,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -239,6 +241,7 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       return;
     case 'xaJoin':
     case 'xaPrepare':
+    case 'xaCommitPart':
     case 'xaResolve':
     case 'xaForget':
       return encodeXaOp(writer, op);
@@ -425,6 +428,8 @@ function decodeOp(reader: ByteReader): Op {
       return decodeXaOp(reader, 'xaJoin');
     case KINDS.xaPrepare:
       return decodeXaOp(reader, 'xaPrepare');
+    case KINDS.xaCommitPart:
+      return decodeXaOp(reader, 'xaCommitPart');
     case KINDS.xaResolve:
       return decodeXaOp(reader, 'xaResolve');
     case KINDS.xaForget:

@@ -222,6 +222,7 @@ export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([
   'rememberSend',
   'publishWill',
   'configureSession',
+  'xaCommitPart',
 ]);
 
 /** The result of applying an operation, returned to its proposer. */
@@ -234,7 +235,7 @@ export type OpOutcome = Readonly<
    * nothing of it is kept. Also of `defineQueue`, `purgeQueue` and `endIdleQueue`, which have then changed nothing.
    */
   | { type: 'refused' }
-  /** Result of `submit`, `transact`, `xaPrepare` and `xaResolve`. */
+  /** Result of `submit`, `transact`, `xaPrepare`, `xaCommitPart` and `xaResolve`. */
   | SubmitOutcome
   /** Result of `purgeQueue`: the number of messages that were removed. */
   | { type: 'purged'; messages: number }
@@ -263,6 +264,6 @@ export type ReplayBatch = Readonly<{
 export function opIdCount(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
   if (op.type === 'transact') return Math.max(1, op.sends.length + countOf(op.rejects));
-  if (op.type === 'xaResolve') return Math.max(1, op.sends);
+  if (op.type === 'xaResolve' || op.type === 'xaCommitPart') return Math.max(1, op.sends);
   return op.type === 'fail' || op.type === 'requeue' ? Math.max(1, op.numbers.length) : 1;
 }

@@ -23,8 +23,14 @@ export type XaOp = Readonly<
   /** Makes the checks of `transact`, and has its outcomes. It keeps the sends, and locks the acknowledged messages. */
   | ({ type: 'xaPrepare' } & PreparedWork)
   /**
+   * Commits the next `sends` of a prepared branch, which each take an op ID. The first part also removes the messages that the branch
+   * has received, and makes it *committing*. Only that part's `isHeuristic` counts. It is `absent` unless a send remains for `xaResolve`.
+   */
+  | { type: 'xaCommitPart'; xid: string; isHeuristic: boolean; sends: number; at: number }
+  /**
    * Ends a prepared branch, and is never refused. `isHeuristic`: an operator has decided. `sends`: the number of its sends,
    * which each take an op ID. `keepsSends`: a rollback makes them dead letters. It is `absent` if the branch is not prepared.
+   * For a committing branch, it commits the remaining sends, and a rollback is `absent`.
    */
   | {
       type: 'xaResolve';
@@ -60,10 +66,15 @@ export const decodePrepared = (reader: ByteReader): PreparedWork => ({
   ...decodeWork(reader),
 });
 
-/** `xaResolve` has xid, flags (1: commit, 2: heuristic, 4: keeps the sends), u32 sends, u64 at. */
+/** `xaResolve` has xid, flags (1: commit, 2: heuristic, 4: keeps the sends), u32 sends, u64 at. `xaCommitPart` has the same, with only flag 2. */
 export function encodeXaOp(writer: ByteWriter, op: XaOp): void {
   if (op.type === 'xaPrepare') return encodePrepared(writer, op);
   writer.text(op.xid);
+  if (op.type === 'xaCommitPart')
+    writer
+      .u8(op.isHeuristic ? HEURISTIC : 0)
+      .u32(op.sends)
+      .u64(op.at);
   if (op.type !== 'xaResolve') return;
   const { decision, isHeuristic, keepsSends } = op;
   const bits =
@@ -78,6 +89,14 @@ export function decodeXaOp(reader: ByteReader, type: XaOp['type']): XaOp {
     case 'xaJoin':
     case 'xaForget':
       return { type, xid: reader.text() };
+    case 'xaCommitPart':
+      return {
+        type,
+        xid: reader.text(),
+        isHeuristic: reader.u8() === HEURISTIC,
+        sends: reader.u32(),
+        at: reader.u64(),
+      };
     case 'xaResolve': {
       const [xid, bits] = [reader.text(), reader.u8()];
       return {

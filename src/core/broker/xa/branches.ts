@@ -1,13 +1,13 @@
 /**
  * The XA branches that both servers know, by their XID. An open branch is only on the active server.
  *
- *     (open) ──► prepared ──────────────► completed
- *        └─► joined ─┘   └─► heuristic ─────┘
+ *     (open) ──► prepared ──► (committing) ──────────────► completed
+ *        └─► joined ─┘                     └─► heuristic ─────┘
  *
- * Prepared and heuristic branches are *unresolved*, and stay until somebody ends them. The others are the *history*,
+ * Prepared, committing and heuristic branches are *unresolved*, and stay until somebody ends them. The others are the *history*,
  * which answers what clients repeat after a failover. Its oldest entries make space for new ones.
  */
-import { LIMITS } from '../../../base/index.ts';
+import { assert, LIMITS } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { opIdText, stateKey, type KeyChange } from '../checkpoint/keys.ts';
 import { QUEUE_PREFIX, queueAddress } from '../operations/declared-queue.ts';
@@ -19,7 +19,10 @@ import {
   branchValue,
   payloadBytesOf,
   preparedBytes,
+  type Branch,
+  type CommitProgress,
   type HeuristicBranch,
+  type PendingBranch,
   type PreparedBranch,
   type StoredBranch,
 } from './stored-branch.ts';
@@ -27,10 +30,15 @@ import {
 /** A full history loses this much at a time, because a map is slow to find its oldest entry. Part of journal format 7. */
 const TRIMMED_BYTES = 64 * 1024;
 
-export type UnresolvedBranch = PreparedBranch | HeuristicBranch;
+export type UnresolvedBranch = PendingBranch | HeuristicBranch;
 
-export const isUnresolved = (branch: StoredBranch | null): branch is UnresolvedBranch =>
-  branch?.stage === 'prepared' || branch?.stage === 'heuristic';
+type EndingOp = Extract<Op, { type: 'xaCommitPart' | 'xaResolve' }>;
+
+export const isPending = (branch: Branch | null): branch is PendingBranch =>
+  branch?.stage === 'prepared' || branch?.stage === 'committing';
+
+export const isUnresolved = (branch: Branch | null): branch is UnresolvedBranch =>
+  isPending(branch) || branch?.stage === 'heuristic';
 
 export class Branches {
   readonly #checkpoints: CheckpointTracker;
@@ -45,7 +53,7 @@ export class Branches {
     this.#checkpoints = checkpoints;
   }
 
-  get(xid: string): StoredBranch | null {
+  get(xid: string): Branch | null {
     return this.#unresolved.get(xid) ?? this.#history.get(xid) ?? null;
   }
 
@@ -71,15 +79,27 @@ export class Branches {
     return first;
   }
 
-  /** Returns the branch that this operation would end now; null if there is none. */
-  resolvedBy({ xid, sends }: Extract<Op, { type: 'xaResolve' }>): PreparedBranch | null {
-    const branch = this.get(xid);
-    return branch?.stage === 'prepared' && branch.sends.length <= sends ? branch : null;
+  /** Returns the branch that this operation would change now, with only the sends that it takes; null if there is none. */
+  workOf(op: EndingOp): PendingBranch | null {
+    const branch = this.get(op.xid);
+    if (!isPending(branch)) return null;
+    const takesAll = branch.sends.length <= op.sends;
+    if (op.type === 'xaCommitPart')
+      return takesAll ? null : { ...branch, sends: branch.sends.slice(0, op.sends) };
+    return takesAll && (branch.stage === 'prepared' || op.decision === 'commit') ? branch : null;
   }
 
-  /** Returns the branch whose work this operation would commit now; null if there is none. */
-  committedBy(op: Op): PreparedBranch | null {
-    return op.type === 'xaResolve' && op.decision === 'commit' ? this.resolvedBy(op) : null;
+  /** Returns the work that this operation would commit now; null if there is none. */
+  committedBy(op: Op): PreparedWork | null {
+    const commits = op.type === 'xaCommitPart' || (op.type === 'xaResolve' && op.decision === 'commit');
+    return commits ? this.workOf(op) : null;
+  }
+
+  /** Makes a pending branch a committing one with this progress. */
+  advance(progress: CommitProgress): void {
+    const existed = this.get(progress.xid)?.stage === 'committing';
+    this.restore(progress);
+    this.#checkpoints.change(stateKey('branch', progress.opId), branchValue(progress), existed);
   }
 
   /** Replaces what is known about its XID. */
@@ -95,7 +115,8 @@ export class Branches {
   }
 
   /** Call this in the order of the op IDs. */
-  restore(branch: StoredBranch): void {
+  restore(branch: StoredBranch | CommitProgress): void {
+    if (branch.stage === 'progress') return this.#setProgress(branch);
     if (isUnresolved(branch)) this.#unresolved.set(branch.xid, branch);
     else this.#history.set(branch.xid, branch);
     this.#count(branch, 1);
@@ -105,14 +126,30 @@ export class Branches {
     const branch = this.get(xid);
     if (branch === null) return;
     (isUnresolved(branch) ? this.#unresolved : this.#history).delete(xid);
-    this.#count(branch, -1);
-    this.#checkpoints.change(stateKey('branch', branch.opId), null, true);
+    this.#count(branch.stage === 'committing' ? branch.prepared : branch, -1);
+    for (const { opId } of storedAs(branch)) this.#checkpoints.change(stateKey('branch', opId), null, true);
   }
 
   *entries(): Iterable<KeyChange & Readonly<{ value: Uint8Array }>> {
     for (const branches of [this.#unresolved, this.#history])
       for (const branch of branches.values())
-        yield { key: stateKey('branch', branch.opId), value: branchValue(branch) };
+        for (const stored of storedAs(branch))
+          yield { key: stateKey('branch', stored.opId), value: branchValue(stored) };
+  }
+
+  #setProgress(progress: CommitProgress): void {
+    const known = this.get(progress.xid);
+    assert(isPending(known), 'only a prepared branch is committed in parts', progress.opId.seq);
+    const prepared = known.stage === 'prepared' ? known : known.prepared;
+    const sends = prepared.sends.slice(progress.sent);
+    this.#unresolved.set(progress.xid, {
+      ...prepared,
+      stage: 'committing',
+      sends,
+      settles: [],
+      prepared,
+      progress,
+    });
   }
 
   #count(branch: StoredBranch, change: 1 | -1): void {
@@ -130,3 +167,6 @@ export class Branches {
     }
   }
 }
+
+const storedAs = (branch: Branch): readonly (StoredBranch | CommitProgress)[] =>
+  branch.stage === 'committing' ? [branch.prepared, branch.progress] : [branch];

@@ -8,6 +8,25 @@ import { decodePrepared, encodePrepared, type Decision, type PreparedWork } from
 export type PreparedBranch = PreparedWork &
   Readonly<{ stage: 'prepared'; opId: OpId; clientId: string; value: Buffer }>;
 
+/** `opId`: that of the first part, and of the key. `sent`: the number of sends that are committed. */
+export type CommitProgress = Readonly<{
+  stage: 'progress';
+  opId: OpId;
+  xid: string;
+  isHeuristic: boolean;
+  sent: number;
+}>;
+
+/**
+ * Its commit takes several entries, and nothing can undo it. `sends` and `settles` are what remains. It is stored as `prepared` and
+ * `progress`, so that a part does not write all messages again.
+ */
+export type CommittingBranch = Omit<PreparedBranch, 'stage'> &
+  Readonly<{ stage: 'committing'; prepared: PreparedBranch; progress: CommitProgress }>;
+
+/** A branch that still has work. */
+export type PendingBranch = PreparedBranch | CommittingBranch;
+
 /** `at`: when it was prepared. */
 export type HeuristicBranch = Pick<PreparedWork, 'xid' | 'user' | 'request' | 'at'> &
   Readonly<{ stage: 'heuristic'; opId: OpId; clientId: string; decision: Decision }>;
@@ -19,7 +38,9 @@ type JoinedBranch = Readonly<{ stage: 'joined'; opId: OpId; xid: string }>;
 
 export type StoredBranch = JoinedBranch | PreparedBranch | HeuristicBranch | CompletedBranch;
 
-const STAGES = { joined: 1, prepared: 2, heuristic: 3, completed: 4 } as const;
+export type Branch = StoredBranch | CommittingBranch;
+
+const STAGES = { joined: 1, prepared: 2, heuristic: 3, completed: 4, progress: 5 } as const;
 
 /** The memory of a branch and of each of its messages, without their texts and bytes. Part of journal format 7. */
 const [BRANCH_BYTES, MESSAGE_BYTES] = [200, 300] as const;
@@ -37,14 +58,23 @@ export function preparedBytes(work: PreparedWork): number {
   return payloadBytesOf(work) + 2 * texts + (4 + sends.length + countOf(settles)) * MESSAGE_BYTES;
 }
 
-export const branchBytes = (branch: StoredBranch): number =>
-  branch.stage === 'prepared' ? preparedBytes(branch) : BRANCH_BYTES + branch.xid.length;
+/** A committing branch keeps all its memory until the end. */
+export function branchBytes(branch: Branch): number {
+  if (branch.stage === 'committing') return preparedBytes(branch.prepared);
+  return branch.stage === 'prepared' ? preparedBytes(branch) : BRANCH_BYTES + branch.xid.length;
+}
 
 /** Copies the work, which outlives its journal entry. */
-export function preparedBranch(opId: OpId, work: PreparedWork): StoredBranch {
+export function preparedBranch(opId: OpId, work: PreparedWork): PreparedBranch {
   const writer = new ByteWriter(payloadBytesOf(work) + 1024).u8(STAGES.prepared);
   encodePrepared(writer, work);
-  return branchFrom(opId, writer.take());
+  return preparedFrom(opId, writer.take());
+}
+
+function preparedFrom(opId: OpId, stored: Buffer): PreparedBranch {
+  const value = ownCopy(stored);
+  const work = decodePrepared(new ByteReader(value.subarray(1)));
+  return { stage: 'prepared', opId, value, clientId: work.sender.container, ...work };
 }
 
 /**
@@ -54,11 +84,13 @@ export function preparedBranch(opId: OpId, work: PreparedWork): StoredBranch {
  *     2 prepared   as the operation `xaPrepare` (see xa-op.ts)
  *     3 heuristic  as 4, user (empty: none), client ID, u64 at
  *     4 completed  xid, u32 request, u8 1: committed
+ *     5 progress   xid, u32 sent, u8 1: heuristic; since store format 8
  */
-export function branchValue(branch: StoredBranch): Buffer {
+export function branchValue(branch: StoredBranch | CommitProgress): Buffer {
   if (branch.stage === 'prepared') return branch.value;
   const writer = new ByteWriter(16 + branch.xid.length).u8(STAGES[branch.stage]).text(branch.xid);
-  if (branch.stage !== 'joined') writer.u32(branch.request).u8(branch.decision === 'commit' ? 1 : 0);
+  if (branch.stage === 'progress') writer.u32(branch.sent).u8(branch.isHeuristic ? 1 : 0);
+  else if (branch.stage !== 'joined') writer.u32(branch.request).u8(branch.decision === 'commit' ? 1 : 0);
   if (branch.stage === 'heuristic')
     writer
       .text(branch.user ?? '')
@@ -68,15 +100,13 @@ export function branchValue(branch: StoredBranch): Buffer {
 }
 
 /** The result keeps no view of `stored`. */
-export function branchFrom(opId: OpId, stored: Buffer): StoredBranch {
-  const value = stored[0] === STAGES.prepared ? ownCopy(stored) : stored;
-  const reader = new ByteReader(value);
+export function branchFrom(opId: OpId, stored: Buffer): StoredBranch | CommitProgress {
+  const reader = new ByteReader(stored);
   const stage = reader.u8();
-  if (stage === STAGES.prepared) {
-    const work = decodePrepared(reader);
-    return { stage: 'prepared', opId, value, clientId: work.sender.container, ...work };
-  }
+  if (stage === STAGES.prepared) return preparedFrom(opId, stored);
   const xid = reader.text();
+  if (stage === STAGES.progress)
+    return { stage: 'progress', opId, xid, sent: reader.u32(), isHeuristic: reader.u8() === 1 };
   if (stage === STAGES.joined) return { stage: 'joined', opId, xid };
   const [request, decision] = [reader.u32(), reader.u8() === 1 ? 'commit' : 'rollback'] as const;
   if (stage === STAGES.completed) return { stage: 'completed', opId, xid, request, decision };

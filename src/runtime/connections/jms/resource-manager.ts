@@ -4,10 +4,11 @@
  * Source: docs/clients/xa.md.
  */
 import {
+  isPending,
   isUnresolved,
   type BranchTerms,
   type Decision,
-  type PreparedBranch,
+  type PendingBranch,
 } from '../../../core/broker/index.ts';
 import type { JmsContext } from './context.ts';
 import type { Refusal } from './errors.ts';
@@ -30,8 +31,8 @@ export class ResourceManager {
   }
 
   /** True if the pair may have lost the branch's outcome, because it was forced to go on with an older store. */
-  isFromBeforeForce({ opId }: PreparedBranch): boolean {
-    return opId.seq < this.#forcedSeq();
+  isFromBeforeForce({ stage, opId }: PendingBranch): boolean {
+    return stage === 'prepared' && opId.seq < this.#forcedSeq();
   }
 
   /** `request`: see `BranchTerms`. */
@@ -78,7 +79,7 @@ export class ResourceManager {
     if (isUnresolved(stored) && !this.#mayEnd(member, stored.user)) return done(XA_REFUSALS.denied);
     if (stored?.stage === 'heuristic')
       return this.#context.propose({ type: 'xaForget', xid }, () => done(null));
-    if (stored?.stage === 'prepared' || this.open.get(xid) !== null) return done(XA_REFUSALS.notHeuristic);
+    if (isPending(stored) || this.open.get(xid) !== null) return done(XA_REFUSALS.notHeuristic);
     this.#confirmed(() => done(stored?.stage === 'completed' ? null : XA_REFUSALS.unknown));
   }
 
@@ -95,7 +96,7 @@ export class ResourceManager {
 
   /** Ends a prepared branch. `by`: null for an operator. `done` learns if this was its first outcome. */
   resolve(
-    stored: PreparedBranch,
+    stored: PendingBranch,
     decision: Decision,
     by: BranchMember | null,
     done: (isFirst: boolean) => void,
@@ -142,7 +143,7 @@ export class ResourceManager {
   #repeatedVote(xid: string, request: number): Vote {
     const stored = this.#context.broker.branches.get(xid);
     if (stored !== null && stored.stage !== 'joined' && stored.request === request)
-      return stored.stage !== 'prepared' && stored.decision === 'rollback' ? XA_REFUSALS.isRolledBack : 'ok';
+      return !isPending(stored) && stored.decision === 'rollback' ? XA_REFUSALS.isRolledBack : 'ok';
     return isUnresolved(stored)
       ? XA_REFUSALS.isPrepared
       : xaRolledBack(this.open.failureOf(xid) ?? FAILURES.interrupted);
@@ -154,7 +155,7 @@ export class ResourceManager {
     const stored = broker.branches.get(xid);
     const again = (): void => this.#complete(xid, member, decision, done, true);
     if (isUnresolved(stored) && !this.#mayEnd(member, stored.user)) return done(XA_REFUSALS.denied);
-    if (stored?.stage === 'prepared')
+    if (isPending(stored))
       return this.resolve(stored, decision, member, (isFirst) => (isFirst ? done(null) : again()));
     if (stored?.stage === 'heuristic' && stored.decision === decision)
       return propose({ type: 'xaForget', xid }, again);

@@ -96,6 +96,7 @@ export const simSettings = (
     self: { version: 'simulated', heapBytes: () => 0, pair: () => null },
   },
   paging: PAGING,
+  commitPartCopies: 1,
   checkpoint: CHECKPOINT,
   storeCheck: { checkInterval: 20_000, checkRate: 1024 * 1024 },
   diskReserve: SIM_DISK_SPACE,

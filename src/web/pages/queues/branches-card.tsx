@@ -20,6 +20,13 @@ import { whyForbidden } from '../../session.ts';
 import { activeServer } from '../../state.ts';
 import { usePolling } from '../../use-polling.ts';
 
+const DECISIONS = {
+  prepared: ['commit', 'rollback'],
+  committing: [],
+  heuristicCommit: ['forget'],
+  heuristicRollback: ['forget'],
+} as const;
+
 type Branch = ResponseTo<'GET /transactions'>['branches'][number];
 
 /** A branch that is younger is on its way, and would only flicker. */
@@ -50,11 +57,9 @@ export function BranchesCard(): JSX.Element | null {
       cell: (branch) =>
         whyForbidden('decide') === null && (
           <div class="bar">
-            {(branch.state === 'prepared' ? (['commit', 'rollback'] as const) : (['forget'] as const)).map(
-              (type) => (
-                <DecisionButton key={type} type={type} branch={branch} closed={refresh} />
-              ),
-            )}
+            {DECISIONS[branch.state].map((type) => (
+              <DecisionButton key={type} type={type} branch={branch} closed={refresh} />
+            ))}
           </div>
         ),
     },
