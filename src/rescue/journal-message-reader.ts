@@ -44,7 +44,8 @@ type WithoutMessage =
   | ('complete' | 'settle' | 'drop' | 'reserve' | 'hand' | 'settleShared' | 'bring' | 'endShared')
   | ('dropRetained' | 'access' | 'adopt' | 'declareQueue' | 'defineQueue' | 'purgeQueue' | 'pauseQueue')
   | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
-  | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend' | 'configureSession');
+  | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend' | 'configureSession')
+  | 'trimHistories';
 
 type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
 type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaCommitPart' | 'xaResolve' }>;

@@ -186,7 +186,8 @@ export class Broker {
    * the store: until the next `load`, the broker reads them from `reader` when it needs them.
    */
   load(reader: StateReader): void {
-    const dropped = this.#memory.bytes;
+    const { resendIds, xaOutcomes } = this.#memory.histories();
+    const dropped = this.#memory.bytes + resendIds.bytes + xaOutcomes.bytes;
     this.#earlierWork = this.work - this.steps;
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes, this.headers));

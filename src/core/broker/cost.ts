@@ -67,6 +67,8 @@ export function costOf(op: Op, state: State): number {
     case 'requeue':
     case 'fail':
       return 1 + (op.isFinal ? costOfDeadLetters(op, state) : op.numbers.length);
+    case 'trimHistories':
+      return 1 + (op.resendIds + op.xaOutcomes) * SETTLED_STEPS;
     case 'recall':
     case 'dropRetained':
       return 1 + op.addresses.length;

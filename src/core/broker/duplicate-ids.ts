@@ -3,7 +3,7 @@
  * and goes between two checkpoints is never written. Both servers must forget the same IDs, so the limits are part of
  * journal format 4. Source: PROTOCOL.md §1 (state).
  */
-import { ByteReader, ByteWriter, LIMITS, required } from '../../base/index.ts';
+import { ByteReader, ByteWriter, LIMITS, required, type StateUse } from '../../base/index.ts';
 import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import { stateKey } from './checkpoint/keys.ts';
 import type { OpId } from './operations/message.ts';
@@ -61,8 +61,9 @@ export class DuplicateIds {
     return entry !== undefined && entry.connection !== connection && entry.address === address;
   }
 
-  get count(): number {
-    return this.#lists.resend.size + this.#lists.explicit.size;
+  useOf(kind: Kind): StateUse {
+    const { size, bytes } = this.#lists[kind];
+    return { count: size, bytes };
   }
 
   /** Approximate memory used. */
@@ -106,6 +107,10 @@ export class DuplicateIds {
     at: number,
   ): void {
     this.#lists.resend.add(container, { opId, text, address, connection, at }, window);
+  }
+
+  forgetResends(count: number): void {
+    this.#lists.resend.forgetOldest(count);
   }
 
   /** Call this in the order of the keys. */
@@ -213,6 +218,10 @@ class IdList {
         this.#removeOldestOf(this.#oldest.scope);
     while (this.#oldest !== null && this.#length > LIMITS.duplicateIdsLength)
       this.#removeOldestOf(this.#oldest.scope);
+  }
+
+  forgetOldest(count: number): void {
+    for (let n = 0; n < count && this.#oldest !== null; n += 1) this.#removeOldestOf(this.#oldest.scope);
   }
 
   append(name: string, { opId, text, address, connection, at }: Recorded): Entry {

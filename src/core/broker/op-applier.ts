@@ -77,6 +77,10 @@ export class OpApplier {
         this.#state.duplicateIds.addResend(op, opId, op.at);
         this.#state.groups.queue(op.address.slice(QUEUES.length))?.dispatcher.onRemembered(op.text);
         return APPLIED;
+      case 'trimHistories':
+        this.#state.duplicateIds.forgetResends(op.resendIds);
+        this.#state.branches.forgetOutcomes(op.xaOutcomes);
+        return APPLIED;
       case 'xaJoin':
       case 'xaPrepare':
       case 'xaCommitPart':

@@ -94,6 +94,7 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'release':
     case 'rememberSend':
     case 'reserve':
+    case 'trimHistories':
     case 'xaForget':
     case 'xaJoin':
       return [];

@@ -11,7 +11,7 @@ import {
 } from './checkpoint/state-bytes.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { MessageContent } from './operations/message.ts';
-import type { Op } from './operations/op.ts';
+import type { History, Op } from './operations/op.ts';
 import { subscriptionKey } from './operations/subscription.ts';
 import type { State } from './state.ts';
 import { preparedBytes } from './xa/stored-branch.ts';
@@ -34,14 +34,20 @@ export class StateMemory {
     this.#queues = queues;
   }
 
+  /** Leaves out the histories, which have limits of their own. */
   get bytes(): number {
-    const { checkpoints, duplicateIds, access } = this.#state;
-    return checkpoints.stateBytes.total + duplicateIds.bytes + access.bytes;
+    const { checkpoints, branches, access } = this.#state;
+    return checkpoints.stateBytes.total - branches.historyBytes + this.duplicateIdBytes + access.bytes;
+  }
+
+  histories(): Readonly<Record<History, StateUse>> {
+    const { duplicateIds, branches } = this.#state;
+    return { resendIds: duplicateIds.useOf('resend'), xaOutcomes: branches.outcomes };
   }
 
   /** The part of `bytes` that no command can free. Only newer IDs push these out. */
   get duplicateIdBytes(): number {
-    return this.#state.duplicateIds.bytes;
+    return this.#state.duplicateIds.useOf('explicit').bytes;
   }
 
   /** The part of `bytes` that is outside of Node's heap. */
@@ -49,18 +55,20 @@ export class StateMemory {
     return this.#state.checkpoints.stateBytes.payloads;
   }
 
+  /** The parts of `bytes`. */
   kinds(): Readonly<Record<StateKind, StateUse>> {
-    const { checkpoints, duplicateIds, access } = this.#state;
+    const { checkpoints, branches, duplicateIds, access } = this.#state;
     return {
       ...checkpoints.stateBytes.kinds,
-      duplicateIds: { count: duplicateIds.count, bytes: duplicateIds.bytes },
+      duplicateIds: duplicateIds.useOf('explicit'),
+      xaBranches: branches.use,
       access: { count: access.userCount + access.ruleCount, bytes: access.bytes },
     };
   }
 
   /**
    * Returns the memory that the operation would add now. It leaves out what must go on in any case and has a limit of its
-   * own: failure counts, dead-letter queues, the outcomes of XA branches, and the IDs with which clients send again after a failover.
+   * own: failure counts and dead-letter queues.
    */
   growthOf(op: Op): number {
     const { access, duplicateIds, sessions } = this.#state;

@@ -31,6 +31,7 @@ import { describeDisconnect, type DisconnectReason, type ConnectionError } from 
 import { ConnectionTable } from './connection-table.ts';
 import { DeliveryLoop } from './delivery-loop.ts';
 import { Drain } from './drain.ts';
+import { HistoryTrimmer } from './history-trimmer.ts';
 import { endSessions } from './end-sessions.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { DropReporter } from './drop-reporter.ts';
@@ -87,6 +88,7 @@ export class Connections {
   readonly #review: AccessReview;
   readonly deniedPublishers: DeniedPublishers;
   readonly #sweep: RetainedSweep;
+  readonly #trimmer: HistoryTrimmer;
   readonly #drain: Drain;
   readonly #pending: PendingProposals;
   readonly #backpressure: Backpressure;
@@ -200,6 +202,11 @@ export class Connections {
       isThrottling: () => this.#backpressure.isThrottling(),
       propose: this.#pending.propose,
     });
+    this.#trimmer = new HistoryTrimmer({
+      broker,
+      mayPropose: () => this.#isCurrent() && !this.#drain.isDraining,
+      propose: this.#pending.propose,
+    });
     this.#protocols = new Map(
       Object.entries(protocols).map(([name, createProtocol]) => {
         const context = this.#createContext();
@@ -277,6 +284,7 @@ export class Connections {
     this.spaceGate.clear();
     this.#readQueue.clear();
     this.#sweep.clear();
+    this.#trimmer.clear();
     this.#review.clear();
     this.#drain.end();
     if (clients > 0)
@@ -387,6 +395,7 @@ export class Connections {
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
     this.#review.check();
     this.#sweep.check();
+    this.#trimmer.check(this.memoryGate.bytesMax());
   }
 
   /** Call this when the object with the options has new values. A higher limit may end a client's wait. */

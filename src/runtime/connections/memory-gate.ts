@@ -96,7 +96,7 @@ export class MemoryGate {
 
   report(): StateMemoryReport {
     const { broker } = this.#deps;
-    const [{ bytes }, kinds, bytesMax] = [broker.memory, broker.memory.kinds(), this.#bytesMax()];
+    const [{ bytes }, kinds, bytesMax] = [broker.memory, broker.memory.kinds(), this.bytesMax()];
     this.#enter(this.#levelAt(this.#counted(bytes, bytesMax) / bytesMax));
     return {
       level: bytes >= IDS_REFUSED_FROM * bytesMax ? 'full' : this.#level,
@@ -113,7 +113,7 @@ export class MemoryGate {
     const { broker, proposedBytes } = this.#deps;
     const growth = broker.memory.growthOf(op);
     if (growth <= (op.type === 'subscribe' ? (this.#freed.get(op.clientId) ?? 0) : 0)) return null;
-    const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.#bytesMax()];
+    const [bytes, bytesMax] = [broker.memory.bytes + proposedBytes(), this.bytesMax()];
     const counted = this.#counted(bytes, bytesMax);
     const level = counted + growth > FULL.from * bytesMax ? 'full' : this.#levelAt(counted / bytesMax);
     const isId = op.type === 'submit' || op.type === 'transact';
@@ -141,7 +141,8 @@ export class MemoryGate {
     if (level !== 'full') this.#freed.clear();
   }
 
-  #bytesMax(): number {
+  /** Returns the pair's capacity for state. */
+  bytesMax(): number {
     return Math.min(this.#ownBytesMax(), this.#bytesWithin(this.#deps.capacities?.ofStandby()));
   }
 

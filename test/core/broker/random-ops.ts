@@ -250,6 +250,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
     },
   ],
   xaCommitPart: [3, { xid, isHeuristic: fc.boolean(), sends: fc.constantFrom(1, 1, 2), at }],
+  trimHistories: [1, { resendIds: fc.nat(2), xaOutcomes: fc.nat(2) }],
   xaForget: [1, { xid }],
 };
 

@@ -208,7 +208,25 @@ test('the history loses its oldest outcomes, the same ones after a restart, and 
     'heuristic',
     other.broker.digest(),
   ]);
-  expect(broker.memory.kinds().xaBranches.bytes).toBeLessThan(LIMITS.xaHistoryBytes + 1_000);
+  expect(broker.branches.historyBytes).toBeLessThanOrEqual(LIMITS.xaHistoryBytes);
+});
+
+test('a trim forgets the oldest outcomes, and keeps the branches that are joined or unresolved', () => {
+  const { broker, outcomes, restarted } = withOrders();
+  outcomes(
+    { type: 'xaJoin', xid: 'j' },
+    prepare('p', []),
+    prepare('h', []),
+    resolve('h', 'commit', { isHeuristic: true }),
+  );
+  for (const xid of 'abc') outcomes(prepare(xid, []), resolve(xid, 'commit'));
+  const knownAfter = (xaOutcomes: number): string => {
+    restarted();
+    outcomes({ type: 'trimHistories', resendIds: 0, xaOutcomes });
+    expect(restarted().digest()).toBe(broker.digest());
+    return [...'jphabc'].filter((xid) => broker.branches.get(xid) !== null).join('');
+  };
+  expect([0, 2, 9].map(knownAfter)).toEqual(['jphabc', 'jphc', 'jph']);
 });
 
 test('salvage offers the sends of a committed branch once, none after a rollback, and the others as in doubt', () => {

@@ -52,6 +52,7 @@
  *    56 publishWill  as 6
  *    57 configureSession clientId, u8 1: refuse when full, u32 messages, u64 bytes
  *    58 xaCommitPart see xa-op.ts
+ *    59 trimHistories u32 resend IDs, u32 outcomes of XA branches
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -132,6 +133,7 @@ const KINDS = {
   publishWill: 56,
   configureSession: 57,
   xaCommitPart: 58,
+  trimHistories: 59,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -238,6 +240,9 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
     case 'transact':
       encodeSender(writer, op.sender);
       encodeWork(writer.u64(op.at), op);
+      return;
+    case 'trimHistories':
+      writer.u32(op.resendIds).u32(op.xaOutcomes);
       return;
     case 'xaJoin':
     case 'xaPrepare':
@@ -424,6 +429,8 @@ function decodeOp(reader: ByteReader): Op {
     }
     case KINDS.transact:
       return { type: 'transact', sender: decodeSender(reader), at: reader.u64(), ...decodeWork(reader) };
+    case KINDS.trimHistories:
+      return { type: 'trimHistories', resendIds: reader.u32(), xaOutcomes: reader.u32() };
     case KINDS.xaJoin:
       return decodeXaOp(reader, 'xaJoin');
     case KINDS.xaPrepare:

@@ -37,6 +37,9 @@ export type Will = Omit<MessageContent, 'expiresAt'> &
 /** The session never expires. Source: MQTT 5.0 §3.1.2.11.2. */
 export const NEVER_EXPIRES = 0xffff_ffff;
 
+/** What the pair remembers only to answer the clients' repeats after a failover. */
+export type History = 'resendIds' | 'xaOutcomes';
+
 export type Op = Readonly<
   /**
    * `from`: the publisher, if it has asked not to get its own messages, or if the message is retained and
@@ -182,6 +185,8 @@ export type Op = Readonly<
   /** Sends, acknowledgements and rejections that take effect together or not at all. */
   | ({ type: 'transact'; sender: Sender; at: number } & TransactedWork)
   | XaOp
+  /** Forgets this many of the oldest resend IDs, and of the oldest outcomes of XA branches. */
+  | ({ type: 'trimHistories' } & Readonly<Record<History, number>>)
   /**
    * Adds a message to one declared queue. No subscriber gets it. A full queue with `dropOldest` drops messages instead
    * of refusing, or this one if it is too large, so check its space first.
@@ -223,6 +228,7 @@ export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([
   'publishWill',
   'configureSession',
   'xaCommitPart',
+  'trimHistories',
 ]);
 
 /** The result of applying an operation, returned to its proposer. */

@@ -7,7 +7,7 @@
  * Prepared, committing and heuristic branches are *unresolved*, and stay until somebody ends them. The others are the *history*,
  * which answers what clients repeat after a failover. Its oldest entries make space for new ones.
  */
-import { assert, LIMITS } from '../../../base/index.ts';
+import { assert, LIMITS, type StateUse } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { opIdText, stateKey, type KeyChange } from '../checkpoint/keys.ts';
 import { QUEUE_PREFIX, queueAddress } from '../operations/declared-queue.ts';
@@ -46,6 +46,7 @@ export class Branches {
   readonly #unresolved = new Map<string, UnresolvedBranch>();
   readonly #history = new Map<string, StoredBranch>();
   readonly #bytes = { unresolved: 0, history: 0 };
+  readonly #outcomes = { count: 0, bytes: 0 };
   /** By the address of a queue that they send to, and by the op ID of one that they have received from. */
   readonly #byQueue = new Map<string, Set<PreparedBranch>>();
 
@@ -64,6 +65,24 @@ export class Branches {
   /** The number and size of the unresolved branches. */
   get use(): Readonly<{ count: number; bytes: number }> {
     return { count: this.#unresolved.size, bytes: this.#bytes.unresolved };
+  }
+
+  /** The completed branches in the history. */
+  get outcomes(): StateUse {
+    return this.#outcomes;
+  }
+
+  get historyBytes(): number {
+    return this.#bytes.history;
+  }
+
+  /** Forgets the oldest outcomes. Joined branches stay, because they may be open still. */
+  forgetOutcomes(count: number): void {
+    const left = Math.max(this.#outcomes.count - count, 0);
+    for (const { xid, stage } of this.#history.values()) {
+      if (this.#outcomes.count === left) return;
+      if (stage === 'completed') this.delete(xid);
+    }
   }
 
   /** Returns the limit that preparing this work would exceed; null if there is none. */
@@ -157,6 +176,10 @@ export class Branches {
     this.#bytes[isUnresolved(branch) ? 'unresolved' : 'history'] += change * bytes;
     const payload = branch.stage === 'prepared' ? payloadBytesOf(branch) : 0;
     this.#checkpoints.stateBytes.count('xaBranches', change, bytes, payload);
+    if (branch.stage === 'completed') {
+      this.#outcomes.count += change;
+      this.#outcomes.bytes += change * bytes;
+    }
     if (branch.stage !== 'prepared') return;
     const addresses = branch.sends.map(({ content }) => content.address);
     const queues = branch.settles.map(({ queue }) => opIdText(queue));
