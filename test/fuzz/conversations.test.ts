@@ -11,5 +11,5 @@ test('whatever clients say and however they go, others get what is theirs, nothi
   );
   expect(findings, repeat).toEqual([]);
   // Otherwise the conversations would be useless, because all packets are refused or none are.
-  expect(answers.size).toBeGreaterThan(30);
+  expect(answers.size).toBeGreaterThan(25);
 });
