@@ -50,6 +50,11 @@ export class StateMemory {
     return this.#state.duplicateIds.useOf('explicit').bytes;
   }
 
+  /** The part of `bytes` for messages that have failed. */
+  get failureBytes(): number {
+    return this.#state.checkpoints.stateBytes.kinds.failures.bytes;
+  }
+
   /** The part of `bytes` that is outside of Node's heap. */
   get payloadBytes(): number {
     return this.#state.checkpoints.stateBytes.payloads;

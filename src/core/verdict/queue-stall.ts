@@ -205,6 +205,11 @@ const LIMITS = {
     what: 'wait for their redelivery or behind one that does',
     todo: "look for the error in the consumer's log",
   },
+  memory: {
+    cause: 'failing',
+    what: 'wait for their redelivery while the pair is short of memory',
+    todo: "look for the error in the consumer's log, or give both servers more memory",
+  },
   oversized: {
     cause: 'tooLarge',
     what: 'are too large for the idle consumers',

@@ -389,6 +389,7 @@ export class Connections {
    */
   applied(): void {
     if (!this.#isServing) return;
+    this.#deps.broker.groupDispatch.limitFailed(this.memoryGate.failedMax());
     this.#delivery.deliverReady();
     this.spaceGate.wake();
     this.checkBackpressure();

@@ -28,6 +28,16 @@ const DUPLICATE_IDS_PART = 0.75;
 /** Further IDs are refused when all of the state reaches the limit, which it never does exactly. */
 const IDS_REFUSED_FROM = 0.999;
 
+/**
+ * Failures can't be refused, so each queue may have fewer failed messages as their part of the capacity grows. The last row also
+ * applies while the state is full.
+ */
+const FAILURES = {
+  ample: { from: 0, until: 0, failedMax: Infinity },
+  scarce: { from: 0.25, until: 0.22, failedMax: 1_000 },
+  full: { from: 0.33, until: 0.3, failedMax: 10 },
+} as const satisfies Record<MemoryLevel, object>;
+
 /** Links have a quarter as much as the state. They can also borrow half of what the state does not use. */
 const LINKS = { own: 0.25, borrowed: 0.5 } as const;
 
@@ -60,6 +70,7 @@ export class MemoryGate {
   readonly #deps: MemoryGateDeps;
   readonly #warnings: ThrottledWarnings;
   #level: MemoryLevel = 'ample';
+  #failureLevel: MemoryLevel = 'ample';
   /** What each client's clean start has freed while the memory is full. It may subscribe to that much again. */
   readonly #freed = new Map<string, number>();
 
@@ -92,6 +103,16 @@ export class MemoryGate {
         : Math.max(freed, op.isClean ? memory.ofSubscriptionsOf(op.clientId) : 0);
     if (left > 0) this.#freed.set(op.clientId, left);
     else this.#freed.delete(op.clientId);
+  }
+
+  /** Returns the argument for `GroupDispatch.limitFailed`. */
+  failedMax(): number {
+    const [{ bytes, failureBytes }, bytesMax] = [this.#deps.broker.memory, this.bytesMax()];
+    const reaches = (level: MemoryLevel): boolean =>
+      failureBytes >= FAILURES[level][level === this.#failureLevel ? 'until' : 'from'] * bytesMax;
+    this.#failureLevel = reaches('full') ? 'full' : reaches('scarce') ? 'scarce' : 'ample';
+    const isFull = this.#levelAt(this.#counted(bytes, bytesMax) / bytesMax) === 'full';
+    return FAILURES[isFull ? 'full' : this.#failureLevel].failedMax;
   }
 
   report(): StateMemoryReport {

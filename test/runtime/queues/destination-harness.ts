@@ -143,6 +143,8 @@ type Settings = Readonly<{
   mqtt?: Partial<MqttOptions>;
   deleteSubscriptionsAfter?: number;
   paging?: PagingSizes;
+  /** The capacity for state. */
+  stateBytes?: number;
 }>;
 
 export class DestinationServer {
@@ -288,8 +290,10 @@ export class DestinationServer {
     });
     const metadataOf = (context: ConnectionContext): ReplicatedMetadata =>
       new ReplicatedMetadata({ broker, clock, proposals: context, now: () => context.pairClock.now() });
+    const { stateBytes: bytes } = this.#settings;
     this.serving = new ConnectionHarness(this.#settings.mqtt, broker, {
       clock,
+      ...(bytes && { capacities: { own: { bytes, heapBytes: bytes }, ofStandby: () => null } }),
       // With this, every user is known.
       access: { certificateNames: 'any' },
       plugins: [

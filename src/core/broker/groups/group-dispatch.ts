@@ -18,6 +18,11 @@ export interface GroupDispatch {
   readonly acknowledgementTimes: AcknowledgementTimes;
   /** Until this is called, the settings that queues don't store have their defaults. */
   usePolicies(source: PolicySource): void;
+  /**
+   * Limits the failed messages of each queue, because memory is short. A queue in which this many wait for their redelivery hands out
+   * no others. If this many have a count of failures, a further message gets one only if it must wait. Call `dispatch` afterwards.
+   */
+  limitFailed(failedMax: number): void;
   /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */
   consume(session: Session, consumer: Consumer): void;
   /** Call this when the client may have capacity for messages of its groups. */

@@ -107,6 +107,7 @@ export class Groups implements GroupDispatch {
       count: (steps) => void (this.steps += steps),
       sharesUntil: 0,
       isCommitAwaited: false,
+      failedMax: Infinity,
       tracking: this.tracking,
       policyOf: storedPolicy,
       search: { skipsLeft: SKIPS_MAX.shared },
@@ -258,6 +259,14 @@ export class Groups implements GroupDispatch {
 
   usePolicies(source: PolicySource): void {
     this.#context.policyOf = source;
+  }
+
+  limitFailed(failedMax: number): void {
+    const isRaised = failedMax > this.#context.failedMax;
+    this.#context.failedMax = failedMax;
+    if (!isRaised) return;
+    for (const { dispatcher, durable, local } of this.#byName.values())
+      if ((durable?.source ?? local).waiting !== null) this.#context.busy(dispatcher);
   }
 
   /** Returns the policy that a queue will have if a client creates it. */

@@ -24,6 +24,9 @@ import { type BackoffState, NONE_WAITING, WaitingMessages } from './waiting-mess
 /** With more cursors, requeued messages are joined into one range, and each cursor keeps fewer ranges. */
 const [FEW_CURSORS, RANGES_MAX] = [16, 16_384] as const;
 
+/** One failure in this many is never skipped, because a message without a count may keep those with one from the consumers. */
+const ALWAYS_COUNTED = 1_000;
+
 type Dispatched = Readonly<{ number: number; member: Owner; stage: Stage }>;
 
 /** Stands for a message that is leaving without a delivery. */
@@ -95,6 +98,8 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
    */
   #locks: Readonly<{ all: Set<number>; unheld: Set<number> }> | null = null;
   readonly #returned = new Map<number, Returned>();
+  /** Number of those that have failed. */
+  #failed = 0;
   /** For each unacked message of a message group, its ID and the function that gives the message up. */
   readonly #grouped = new Map<number, Readonly<{ id: string; giveUp: () => void }>>();
   readonly #cursors = new Map<CursorReader, Cursor>();
@@ -139,8 +144,10 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return this.#stored?.deliveryBounds;
   }
 
-  get hasTooManyWaiting(): boolean {
-    return this.backoff.count + this.backoff.heldBack >= this.limits.waiting;
+  /** `failedMax`: see `GroupDispatch.limitFailed`. */
+  hasTooManyWaiting(failedMax: number): boolean {
+    const { count, heldBack } = this.backoff;
+    return count >= failedMax || count + heldBack >= this.limits.waiting;
   }
 
   /** Call this before messages are dispatched. The first call marks those in the queue as redeliveries. */
@@ -332,11 +339,22 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     return Math.max(this.#returned.get(number)?.failures ?? 0, this.#stored?.failuresOf(number) ?? 0);
   }
 
+  /** Returns true if this failure gives the message no count, because it has none yet and too many others have one. */
+  skipFailure(number: number, failedMax: number): boolean {
+    const failed = Math.max(this.#failed, this.#stored?.failures.size ?? 0);
+    if (failed < failedMax || this.failuresOf(number) > 0) return false;
+    if ((this.failures + 1) % ALWAYS_COUNTED === 0) return false;
+    this.failures += 1;
+    return true;
+  }
+
   /** Counts a failure before it is committed. */
   countFailure(number: number): void {
     this.failures += 1;
     if (this.refusal?.number === number) this.refusal = null;
-    this.#returnedOf(number).failures = this.failuresOf(number) + 1;
+    const returned = this.#returnedOf(number);
+    if (returned.failures === 0) this.#failed += 1;
+    returned.failures = this.failuresOf(number) + 1;
   }
 
   /** Returns how many releases the message has had on this server; 0 if this is the member's first. */
@@ -382,7 +400,9 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
     this.#takeBack(number);
     this.#removeLock(number);
     if (this.#returned.size > 0) {
-      this.annotationBytes -= annotationsCost(this.#returned.get(number)?.annotations?.length);
+      const returned = this.#returned.get(number);
+      this.annotationBytes -= annotationsCost(returned?.annotations?.length);
+      if (returned !== undefined && returned.failures > 0) this.#failed -= 1;
       this.#returned.delete(number);
     }
     this.#release(number);
@@ -408,7 +428,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
       records.clear();
     this.index?.clear();
     this.#maybeSentThrough = this.#toReread = this.#toRestore = this.waiting = this.refusal = null;
-    this.annotationBytes = 0;
+    this.annotationBytes = this.#failed = 0;
     for (const number of this.#locks?.all ?? []) this.#markPrepared(number);
   }
 

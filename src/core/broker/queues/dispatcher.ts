@@ -381,9 +381,12 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   /** The limit at which later messages wait too; null if none is reached. */
-  get limitReached(): Readonly<{ name: keyof DispatchLimits; count: number }> | null {
-    const { limits, holding, hasTooManyWaiting } = this.#source();
-    if (hasTooManyWaiting) return { name: 'waiting', count: limits.waiting };
+  get limitReached(): Readonly<{ name: keyof DispatchLimits | 'memory'; count: number }> | null {
+    const { limits, holding, backoff } = this.#source();
+    if (this.#source().hasTooManyWaiting(this.#context.failedMax))
+      return backoff.count >= this.#context.failedMax
+        ? { name: 'memory', count: backoff.count }
+        : { name: 'waiting', count: limits.waiting };
     if ([...holding].some(({ isAtLimit }) => isAtLimit)) return { name: 'held', count: limits.held };
     return this.#oversized.size >= limits.oversized ? { name: 'oversized', count: limits.oversized } : null;
   }
@@ -578,7 +581,7 @@ export class Dispatcher implements DeliveryOwner {
     return (
       this.#group.policy.keepOrder ||
       (waiting.retries.size > 0 && this.#members.all.size <= 1) ||
-      this.#source().hasTooManyWaiting
+      this.#source().hasTooManyWaiting(this.#context.failedMax)
     );
   }
 

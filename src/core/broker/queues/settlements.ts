@@ -45,6 +45,8 @@ export interface SettledGroup {
 export interface DropContext {
   /** See `GroupDispatch`. */
   isCommitAwaited: boolean;
+  /** See `GroupDispatch.limitFailed`. */
+  failedMax: number;
   readonly drops: DropCounter;
   /** For a queue that is not declared. */
   readonly clientDrops: ClientDrops;
@@ -273,12 +275,13 @@ export class Settlements {
     const { source, number } = unacked;
     if (!unacked.isQueued || !source.isScheduled) return false;
     const isFinal = this.#hasOneAttemptLeft(unacked);
+    const { declared, policy } = this.#group;
+    const delayMs = isFinal ? undefined : backoffMs(policy, source.failuresOf(number) + 1, ownAttempts);
+    // Such a message stops no queue. It keeps its position, and gets a count when earlier ones have left.
+    if (!isFinal && delayMs === undefined && source.skipFailure(number, this.#context.failedMax))
+      return false;
     source.countFailure(number);
-    const { declared } = this.#group;
     if (declared !== null) {
-      const delayMs = isFinal
-        ? undefined
-        : backoffMs(this.#group.policy, source.failuresOf(number), ownAttempts);
       if (delayMs !== undefined) source.postpone(number, delayMs);
       if (delayMs !== undefined && ownAttempts > 0) source.waiting?.retries.add(number);
       this.#failures.add(number, { why, isCounted: true, isFinal, delayMs });
