@@ -6,7 +6,8 @@ import type { Socket } from 'node:net';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
 import { closeWhenFlushed } from './close-socket.ts';
 import { WriteCoalescer } from './write-coalescer.ts';
-import { pauseSocket, readDirectly, writeDirectly } from './socket-fast-path.ts';
+import { pauseSocket, readDirectly } from './socket-fast-path.ts';
+import { SocketWriter } from './socket-writer.ts';
 
 /** Everything known about the client when its stream starts. */
 export type StreamClient = Pick<ByteStream, 'transport' | 'remote' | 'certificateName' | 'route'>;
@@ -18,6 +19,7 @@ export class SocketStream implements ByteStream {
   readonly route: ByteStream['route'];
   readonly #socket: Socket;
   readonly #coalescer: WriteCoalescer;
+  readonly #writer: SocketWriter;
 
   constructor(socket: Socket, { transport, remote, certificateName, route }: StreamClient) {
     this.transport = transport;
@@ -25,15 +27,8 @@ export class SocketStream implements ByteStream {
     this.certificateName = certificateName;
     this.route = route;
     this.#socket = socket;
-    this.#coalescer = new WriteCoalescer((pieces) => {
-      const [first] = pieces;
-      if (socket.destroyed || first === undefined) return;
-      const written = pieces.length === 1 ? writeDirectly(socket, first) : 0;
-      if (written === first.length && pieces.length === 1) return;
-      socket.cork();
-      for (const piece of pieces) socket.write(written > 0 ? piece.subarray(written) : piece);
-      socket.uncork();
-    });
+    const writer = (this.#writer = new SocketWriter(socket));
+    this.#coalescer = new WriteCoalescer((pieces) => writer.write(pieces));
   }
 
   /** `closed` is called once, after all other events. */
@@ -42,13 +37,15 @@ export class SocketStream implements ByteStream {
     const take = (bytes: Buffer): void => events.data(bytes);
     socket.on('data', take);
     readDirectly(socket, take);
-    socket.on('drain', () => events.drained());
+    socket.on('drain', () => (this.#writer.isBehind ? undefined : events.drained()));
+    this.#writer.onDrained = events.drained;
     // A client that has closed its side may still wait for answers.
     socket.allowHalfOpen = true;
     socket.on('end', () => events.ended());
     // `close` follows and contains everything that matters.
     socket.on('error', () => undefined);
     socket.on('close', () => {
+      this.#writer.clear();
       // After a reset, earlier data may still be in the socket's buffer.
       socket.off('data', take);
       const rest = socket.read() as Buffer | null; // no encoding is set
@@ -62,7 +59,7 @@ export class SocketStream implements ByteStream {
   }
 
   backlog(): number {
-    return this.#coalescer.bytes + this.#socket.writableLength;
+    return this.#coalescer.bytes + this.#writer.backlog;
   }
 
   pause(): void {
@@ -82,12 +79,13 @@ export class SocketStream implements ByteStream {
     // Reads until the client closes. If the socket were closed with unread bytes, the kernel would reset the
     // connection, and the client would lose the last message.
     this.#socket.resume();
-    this.#socket.end();
-    closeWhenFlushed(this.#socket, () => this.#socket.writableLength);
+    this.#writer.end();
+    closeWhenFlushed(this.#socket, () => this.#writer.backlog);
   }
 
   destroy(): void {
     this.#coalescer.clear();
+    this.#writer.clear();
     this.#socket.destroy();
   }
 }
