@@ -4,6 +4,7 @@
  * does not grow with the plant.
  */
 import {
+  ALARM_STEPS,
   JMS_PROTOCOLS,
   PROTOCOLS,
   PROBLEM_AREAS,
@@ -468,6 +469,36 @@ export const METRICS: readonly Metric[] = [
   ),
   gauge('store_disk_bytes', 'Size of the disk of the store.', ({ status }) => status.disk?.size ?? null),
   gauge('memory_limit_bytes', 'Memory that the server may use.', ({ status }) => status.memory.limit.bytes),
+  gauge(
+    'memory_used_bytes',
+    "Memory that the system can't reclaim.",
+    ({ status }) => status.memory.alarm?.usedBytes ?? null,
+  ),
+  gauge(
+    'memory_alarm',
+    '1 while the server is nearly out of memory and producers wait, 2 while it also disconnects clients; otherwise 0.',
+    ({ status }) => ALARM_STEPS.indexOf(status.memory.alarm?.step ?? 'off'),
+  ),
+  counter(
+    'memory_alarms_total',
+    'Times that the server was nearly out of memory.',
+    ({ status }) => status.memory.alarm?.alarms ?? null,
+  ),
+  counter(
+    'memory_disconnects_total',
+    'Clients that were disconnected to free memory.',
+    ({ status }) => status.memory.alarm?.disconnects ?? null,
+  ),
+  gauge(
+    'delivery_memory_bytes',
+    'Memory for messages on their way to clients.',
+    ({ status }) => status.memory.deliveries?.bytes ?? null,
+  ),
+  gauge(
+    'delivery_memory_waiting',
+    'Consumers that wait for that memory.',
+    ({ status }) => status.memory.deliveries?.waiting ?? null,
+  ),
   gauge(
     'state_memory_bytes',
     'Memory that the lasting state takes.',

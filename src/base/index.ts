@@ -170,12 +170,17 @@ export { activeMqPatternIssue, matchesActiveMqPattern } from './activemq-pattern
 export { virtualTopicOf, virtualTopicsFrom, type VirtualTopics } from './virtual-topics.ts';
 export { mqttTopicOf, swapSeparators, TOPIC_STYLES, type TopicStyle } from './topic-style.ts';
 export {
+  ALARM_STEPS,
+  MEMORY_BYTES_MIN,
   MEMORY_LEVELS,
   STATE_KINDS,
   textMemory,
+  type AlarmStep,
+  type MemoryAlarmReport,
   type MemoryLevel,
   type MemoryLimit,
   type MemoryReport,
+  type MemorySample,
   type StateCapacity,
   type StateKind,
   type StateMemoryReport,

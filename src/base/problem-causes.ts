@@ -68,6 +68,8 @@ export const PROBLEM_CAUSES = {
   missingMessages: cause('store', 'critical', 'messages were set aside'),
   lostMessages: cause('store', 'critical', 'damaged messages were given up'),
   memoryFull: cause('store', 'critical', 'the pair refuses what would add to its state in memory'),
+  memoryAlarm: cause('store', 'warning', 'the active server is nearly out of memory, so producers wait'),
+  memoryDisconnects: cause('store', 'critical', 'the active server disconnects clients to free memory'),
   memoryScarce: cause('store', 'warning', 'the lasting state takes most of its memory'),
   slowDisk: cause('store', 'warning', 'a disk is slow'),
   frequentRepairs: cause('store', 'warning', 'the store needs frequent repairs'),

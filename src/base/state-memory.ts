@@ -16,7 +16,7 @@ export type StateKind = (typeof STATE_KINDS)[number];
 
 export type StateUse = Readonly<{ count: number; bytes: number }>;
 
-/** What a server may use, and what sets that limit. `heapBytes`: the limit of Node's heap. */
+/** What a server may use, and what sets that limit. `heapBytes`: what Node's heap has for lasting objects. */
 export type MemoryLimit = Readonly<{
   bytes: number;
   source: 'machine' | 'controlGroup' | 'profile';
@@ -42,7 +42,32 @@ export type StateMemoryReport = Readonly<{
   offlineSessions: number;
 }>;
 
-export type MemoryReport = Readonly<{ limit: MemoryLimit; state: StateMemoryReport }>;
+/** With garbage. `processBytes`: all that the system can't reclaim. */
+export type MemorySample = Readonly<{ heapBytes: number; bufferBytes: number; processBytes: number }>;
+
+export const ALARM_STEPS = ['off', 'pausing', 'disconnecting'] as const;
+export type AlarmStep = (typeof ALARM_STEPS)[number];
+
+/** `recent`: the highest step of the last minute. `alarms`, `disconnects`: since the process started. */
+export type MemoryAlarmReport = Readonly<{
+  step: AlarmStep;
+  recent: AlarmStep;
+  usedBytes: number;
+  heapBytes: number;
+  alarms: number;
+  disconnects: number;
+}>;
+
+/** The last release reports only `limit` and `state`. */
+export type MemoryReport = Readonly<{
+  limit: MemoryLimit;
+  state: StateMemoryReport;
+  alarm?: MemoryAlarmReport | undefined;
+  deliveries?: Readonly<{ bytes: number; bytesMax: number; waiting: number }> | undefined;
+}>;
+
+/** With less, the budgets for the largest message and transaction leave too little for the rest. */
+export const MEMORY_BYTES_MIN = 512 * 1024 * 1024;
 
 /** The memory for a name or topic, which can have two bytes for a character, and a copy as a key. */
 export const textMemory = (text: string): number => 3 * text.length;

@@ -36,6 +36,8 @@ export interface ByteStream {
   readonly route?: StreamRoute | undefined;
   /** Queues bytes. Don't change them afterwards. */
   write(bytes: Uint8Array): void;
+  /** The next calls of `write` will have these pieces, which are one frame of the protocol. */
+  beginFrame?(pieces: readonly Uint8Array[]): void;
   /** Number of queued bytes that the network has not accepted yet. */
   backlog(): number;
   /**

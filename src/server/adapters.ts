@@ -152,6 +152,7 @@ export function settingsOf(profile: Profile, memory: MemoryPlan, own: OwnSetting
     paging: memory.paging,
     checkpoint: memory.checkpoint,
     capacity: memory.capacity,
+    deliveryBytesMax: memory.deliveryBytesMax,
     storeCheck: profile.store,
     diskReserve: { ...DISK_RESERVE, inFlightBytesMax: inFlightBytesOf(profile) },
     queues: profileQueues(profile),

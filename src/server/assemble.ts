@@ -1,14 +1,7 @@
 /** Assembles the features, the monitoring and the operators' tools around a server that was just opened. */
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  required,
-  type Clock,
-  type Log,
-  type Random,
-  type MemoryLimit,
-  type MemoryReport,
-} from '../base/index.ts';
+import { required, type Clock, type Log, type Random, type MemoryReport } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
 import { frequentRepairsText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
@@ -94,7 +87,7 @@ export type AssemblyDeps = Readonly<{
   /** The profile at the start. Only for keys that need a restart. */
   profile: Profile;
   running: RunningProfile;
-  memoryLimit: MemoryLimit;
+  memory: () => MemoryReport;
   source: ProfileRequest;
   /** Called when settings were applied that wait for the next start. */
   onPending?: (() => void) | undefined;
@@ -233,7 +226,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     });
     if (what === 'given up') salvage.lossesChanged();
   };
-  const memory = (): MemoryReport => ({ limit: deps.memoryLimit, state: connections.memoryGate.report() });
+  const { memory } = deps;
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
   const doctor = openDoctor({
     ...common,

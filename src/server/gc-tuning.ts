@@ -45,7 +45,15 @@ export function tuneGc(clock: Clock, bytesMax: number): Cancel {
 
 /** Frees a large state that was dropped. V8 would keep it until the next one is in memory too. */
 export function collectDropped(bytes: number): void {
-  if (bytes < DROPPED_BYTES_MIN) return;
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
+  if (bytes >= DROPPED_BYTES_MIN) collectGarbage();
+}
+
+let gc: (() => void) | null = null;
+
+export function collectGarbage(): void {
+  if (gc === null) {
+    setFlagsFromString('--expose-gc');
+    gc = runInNewContext('gc') as () => void; // The flag has added it to each new context.
+  }
+  gc();
 }

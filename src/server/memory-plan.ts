@@ -1,88 +1,107 @@
 /**
- * Divides the memory of a server between the program, its caches and budgets, and the lasting state. Source:
- * docs/reference/limits.md, "Memory".
+ * Divides the memory of a server between the program, its caches and budgets, and the rest, which the lasting state and the
+ * connections share. Source: docs/reference/limits.md, "Memory".
  */
-import { type MemoryLimit, type StateCapacity, bytesText } from '../base/index.ts';
+import { bytesText, countText, type MemoryLimit, type StateCapacity } from '../base/index.ts';
 import { PAGING, type PagingSizes } from '../core/broker/index.ts';
-import type { Profile } from '../profile/index.ts';
+import { snapshotOf, valueAt, type Profile } from '../profile/index.ts';
 import type { ServerSettings } from '../runtime/server/index.ts';
 
 const MIB = 1024 * 1024;
-/** With less memory, caches and budgets shrink in proportion, but not below `SCALE_MIN`. */
+/** With less memory, the caches shrink in proportion, but not below `SCALE_MIN`. */
 const FULL_SIZE_FROM = 2048 * MIB;
 const SCALE_MIN = 1 / 8;
 /** An idle server with its side processes, and the part of that on Node's heap. */
-const PROGRAM = { bytes: 128 * MIB, heapBytes: 64 * MIB } as const;
+export const PROGRAM = { bytes: 128 * MIB, heapBytes: 64 * MIB } as const;
 /** Checkpoints, pages, bodies, indexes and garbage, at their full size and while they are all in use. */
 const CACHE_BYTES = 400 * MIB;
-/** The default of `amqp.unfinishedSizeMax`, and that of `mqtt.localQueuesSizeMax`. */
-const BUDGET_BYTES = 256 * MIB;
-/** Clients must be able to send the largest message or transaction. */
-const BUDGET_BYTES_MIN = 64 * MIB;
-/** The rest is for connections, for what can't be refused, and for the gaps that allocators leave. */
-const STATE_PART = { bytes: 0.7, heapBytes: 0.6 } as const;
+/** The parts of the memory for the budgets. Their minimum has space for the largest message or transaction. */
+const BUDGETS = {
+  unfinished: { part: 1 / 8, min: 64 * MIB },
+  deliveries: { part: 1 / 8, min: 64 * MIB },
+  localQueues: { part: 1 / 16, min: 32 * MIB },
+} as const;
+/** The rest is for what can't be refused, and for the gaps that allocators leave. */
+const STATE_PART = { bytes: 0.85, heapBytes: 0.6 } as const;
 const STATE_BYTES_MIN = 16 * MIB;
+const CONNECTION = { bytes: 24 * 1024, heapBytes: 16 * 1024, countMin: 1_000 } as const;
 
 export class MemoryPlan {
   readonly limit: MemoryLimit;
   readonly capacity: StateCapacity;
   readonly paging: PagingSizes;
   readonly checkpoint: ServerSettings['checkpoint'];
+  readonly deliveryBytesMax: number;
   /** The most that the heap and the buffers should take together, with their garbage. */
   readonly collectedBytesMax: number;
-  readonly #scale: number;
+  readonly #connectionsMax: number;
 
   constructor(limit: MemoryLimit) {
     this.limit = limit;
-    this.#scale = Math.min(Math.max(limit.bytes / FULL_SIZE_FROM, SCALE_MIN), 1);
-    const left = limit.bytes - PROGRAM.bytes - this.#scaled(CACHE_BYTES + 2 * BUDGET_BYTES);
-    const part = (kind: keyof StateCapacity, of: number): number =>
-      Math.max(Math.floor(STATE_PART[kind] * of), STATE_BYTES_MIN);
-    this.capacity = {
-      bytes: part('bytes', left),
-      heapBytes: part('heapBytes', limit.heapBytes - PROGRAM.heapBytes),
+    const scale = Math.min(Math.max(limit.bytes / FULL_SIZE_FROM, SCALE_MIN), 1);
+    const scaled = (bytes: number): number => Math.floor(bytes * scale);
+    this.deliveryBytesMax = this.#budget('deliveries');
+    const budgets = this.#budget('unfinished') + this.deliveryBytesMax + this.#budget('localQueues');
+    const left = {
+      bytes: limit.bytes - PROGRAM.bytes - scaled(CACHE_BYTES) - budgets,
+      heapBytes: limit.heapBytes - PROGRAM.heapBytes,
     };
-    const memoryBytes = this.#scaled(PAGING.memoryBytes);
+    const part = (kind: keyof StateCapacity): number =>
+      Math.max(Math.floor(STATE_PART[kind] * left[kind]), STATE_BYTES_MIN);
+    this.capacity = { bytes: part('bytes'), heapBytes: part('heapBytes') };
+    const connections = Math.min(left.bytes / CONNECTION.bytes, left.heapBytes / CONNECTION.heapBytes);
+    this.#connectionsMax = Math.max(1_000 * Math.floor(connections / 1_000), CONNECTION.countMin);
+    const memoryBytes = scaled(PAGING.memoryBytes);
     this.paging = { ...PAGING, memoryBytes, idIndexBytes: memoryBytes };
-    this.checkpoint = {
-      intervalMs: 5_000,
-      bytesMax: this.#scaled(64 * MIB),
-      freshBytesMax: this.#scaled(32 * MIB),
-    };
+    this.checkpoint = { intervalMs: 5_000, bytesMax: scaled(64 * MIB), freshBytesMax: scaled(32 * MIB) };
     this.collectedBytesMax = (limit.bytes - PROGRAM.bytes) * 0.6;
   }
 
-  /** Returns the options with budgets that fit. */
-  mqtt({ mqtt }: Profile): Profile['mqtt'] {
-    return { ...mqtt, localQueuesSizeMax: this.#budget(mqtt.localQueuesSizeMax) };
+  /** Returns the options with the limits of this machine, unless an operator has written them. */
+  mqtt(profile: Profile): Profile['mqtt'] {
+    return withDefaults(profile, 'mqtt', {
+      localQueuesSizeMax: this.#budget('localQueues'),
+      connectionsMax: Math.min(profile.mqtt.connectionsMax, this.#connectionsMax),
+    });
   }
 
-  amqp({ amqp }: Profile): Profile['amqp'] {
-    return { ...amqp, unfinishedSizeMax: this.#budget(amqp.unfinishedSizeMax) };
+  amqp(profile: Profile): Profile['amqp'] {
+    return withDefaults(profile, 'amqp', { unfinishedSizeMax: this.#budget('unfinished') });
   }
 
-  /** Returns a line for the log if a budget of the profile does not fit; otherwise null. */
+  /** Returns a line for the log if this machine lowers a limit; otherwise null. */
   noticeFor(profile: Profile): string | null {
-    const budgets = [
-      ['amqp.unfinishedSizeMax', profile.amqp.unfinishedSizeMax],
-      ['mqtt.localQueuesSizeMax', profile.mqtt.localQueuesSizeMax],
-    ] as const;
-    const lowered = budgets
-      .filter(([, bytes]) => this.#budget(bytes) < bytes)
-      .map(([key, bytes]) => `${key} to ${bytesText(this.#budget(bytes))}`);
+    const [amqp, mqtt] = [this.amqp(profile), this.mqtt(profile)];
+    const lowered = (
+      [
+        ['amqp.unfinishedSizeMax', profile.amqp.unfinishedSizeMax, amqp.unfinishedSizeMax, bytesText],
+        ['mqtt.localQueuesSizeMax', profile.mqtt.localQueuesSizeMax, mqtt.localQueuesSizeMax, bytesText],
+        ['mqtt.connectionsMax', profile.mqtt.connectionsMax, mqtt.connectionsMax, countText],
+      ] as const
+    ).flatMap(([key, usual, own, text]) => (own < usual ? [`${key} to ${text(own)}`] : []));
     return lowered.length === 0
       ? null
-      : `This server may use ${bytesText(this.limit.bytes)} of memory, so it lowers ${lowered.join(' and ')}`;
+      : `This server may use ${bytesText(this.limit.bytes)} of memory, so it lowers ${lowered.join(', ')}`;
   }
 
-  /** An operator who has raised a budget has decided that it fits. */
-  #budget(bytes: number): number {
-    return bytes > BUDGET_BYTES
-      ? bytes
-      : Math.min(bytes, Math.max(this.#scaled(BUDGET_BYTES), BUDGET_BYTES_MIN));
+  /** Small messages are mostly on the heap. */
+  #budget(kind: keyof typeof BUDGETS): number {
+    const { part, min } = BUDGETS[kind];
+    return Math.max(
+      MIB * Math.floor((part * Math.min(this.limit.bytes, 2 * this.limit.heapBytes)) / MIB),
+      min,
+    );
   }
+}
 
-  #scaled(bytes: number): number {
-    return Math.floor(bytes * this.#scale);
-  }
+function withDefaults<Section extends 'mqtt' | 'amqp'>(
+  profile: Profile,
+  section: Section,
+  defaults: Partial<Profile[Section]>,
+): Profile[Section] {
+  const { written } = snapshotOf(profile);
+  const unwritten = Object.entries(defaults).filter(
+    ([key]) => valueAt(written, [section, key]) === undefined,
+  );
+  return { ...profile[section], ...Object.fromEntries(unwritten) };
 }

@@ -2,6 +2,7 @@
  * Runs one server from its profile: store, replication, pair, listeners for clients, admin API. Everything that
  * was opened is closed in reverse order, even if the start fails halfway.
  */
+import { MemoryWatch } from './monitoring/memory-watch.ts';
 import { MemoryPlan } from './memory-plan.ts';
 import { createHmac } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,6 +20,7 @@ import {
   isWarmUpEnabled,
   withSources,
   memoryLimit,
+  memorySampler,
 } from '../io/system/index.ts';
 import { withTimeout } from '../ports/index.ts';
 import {
@@ -37,7 +39,7 @@ import { assemble } from './assemble.ts';
 import { forwardsPluginOf } from '../features/forwards/server/index.ts';
 import { reloadCertificates } from './api/reload.ts';
 import type { ServerContext } from './context.ts';
-import { tuneGc } from './gc-tuning.ts';
+import { collectGarbage, tuneGc } from './gc-tuning.ts';
 import { dottedPrefixesOf, createClientListeners, setListenerLimits } from './clients/listeners.ts';
 import { PauseMonitor } from './doctor/index.ts';
 import { createTakeoverWarmUp } from './takeover-warm-up.ts';
@@ -158,7 +160,11 @@ class ServerProcess {
     this.#closeLater(tuneGc(clock, memory.collectedBytesMax));
     const notice = memory.noticeFor(profile);
     if (notice !== null) log.write({ level: 'info', text: notice });
-    const clients = await createClientListeners({ profile, clock, log });
+    const clients = await createClientListeners({
+      profile: { ...profile, mqtt: memory.mqtt(profile) },
+      clock,
+      log,
+    });
     const { listeners, limits } = clients;
     const takeoverWarmUp = isWarmUpEnabled()
       ? createTakeoverWarmUp(() => this.#context?.pair ?? null, log)
@@ -213,13 +219,28 @@ class ServerProcess {
     const { pair } = opened;
     opened.replication.formats.whenCurrent(() => this.#request.onCurrent?.());
     this.#running.onChange((next, previous) => {
-      if (isDeepStrictEqual(next.mqtt, previous.mqtt)) return;
-      setListenerLimits(clients, next);
-      opened.setMqtt(memory.mqtt(next), inFlightBytesOf(next));
+      const mqtt = memory.mqtt(next);
+      if (isDeepStrictEqual(mqtt, memory.mqtt(previous))) return;
+      setListenerLimits(clients, { mqtt });
+      opened.setMqtt(mqtt, inFlightBytesOf(next));
     });
+    const { connections } = opened;
+    const watch = new MemoryWatch({
+      ...{ connections, clock, log },
+      limit: memory.limit,
+      sample: memorySampler(memory.limit),
+      collect: collectGarbage,
+    });
+    this.#closeLater(() => watch.close());
+    limits.isMemoryShort = () => connections.memoryAlarm.isOn;
     const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },
-      memoryLimit: memory.limit,
+      memory: () => ({
+        limit: memory.limit,
+        state: connections.memoryGate.report(),
+        alarm: watch.report(),
+        deliveries: { ...connections.deliveryBudget.use, bytesMax: memory.deliveryBytesMax },
+      }),
       running: this.#running,
       source: this.#request.source,
       onPending: this.#request.onPending,

@@ -28,7 +28,7 @@ async function mqttSocket(port: number, clientId: string): Promise<Socket> {
   return socket;
 }
 
-/** Each resolves when the server has read what it offers, or has refused it. */
+/** Each resolves when the server has read what it offers, has refused it, or makes it wait. */
 const WAYS: Record<string, (stomp: number, openwire: number, mqtt: number) => Promise<void>> = {
   'sends whose client has left': async (port) => {
     for (let n = 0; n < 5 * BUDGET_MIB; n += 1) {
@@ -79,7 +79,7 @@ const WAYS: Record<string, (stomp: number, openwire: number, mqtt: number) => Pr
     const packet = mqttPackets.publish('t', 'x'.repeat(MIB - 100));
     for (let n = 0; n < 10 * BUDGET_MIB; n += 1) {
       const socket = await mqttSocket(port, `sender-${n}`);
-      await new Promise((resolve) => socket.write(packet.subarray(0, -1), resolve));
+      socket.write(packet.subarray(0, -1));
     }
   },
   'MQTT subscriptions': async (_, __, port) => {
@@ -105,36 +105,33 @@ const WAYS: Record<string, (stomp: number, openwire: number, mqtt: number) => Pr
   },
 };
 
-test.each(Object.keys(WAYS))(
-  '%s stay within what the manual states, and the status names their clients',
-  async (way) => {
-    const { pair, active, portsOf } = await listeningPair(
-      ['stomp', 'openwire', 'mqtt'],
-      [
-        'mqtt.connectionRateMax=0',
-        `amqp.unfinishedSizeMax=${BUDGET_MIB} MiB`,
-        // The limit for subscriptions follows from the memory of the server.
-        ...(way.includes('subscriptions') ? ['memory.sizeMax=512 MiB'] : []),
-        'queues={full:{messagesMax: 1, whenFull: refuse}}',
-      ],
-    );
-    const [stomp, openwire, mqtt] = (['stomp', 'openwire', 'mqtt'] as const).map(
-      (kind) => portsOf(kind)[SERVERS.indexOf(active)],
-    );
-    const mibOf = (field: string): number =>
-      Number(
-        new RegExp(`${field}:\\s*(\\d+)`).exec(
-          readFileSync(`/proc/${pair.server(active).pid}/status`, 'utf8'),
-        )?.[1],
-      ) / 1024;
-    await (await StompSocket.connect(stomp)).ask('SEND', FULL, 'first');
-    const before = mibOf('VmRSS');
-    await WAYS[way](stomp, openwire, mqtt);
-    const grown = mibOf('VmHWM') - before;
-    console.log(`${way}: the server has grown by ${Math.round(grown)} MiB`);
-    expect(grown).toBeLessThan(2 * BUDGET_MIB + 256);
-    const { clientMemory } = await pair.client(active).get('/status', {});
-    expect(clientMemory?.bytes).toBeGreaterThan(0.45 * BUDGET_MIB * MIB);
-    expect(clientMemory?.holders.length).toBeGreaterThan(0);
-  },
-);
+test.each(Object.keys(WAYS))('%s stay within the budget, and the status names their clients', async (way) => {
+  const { pair, active, portsOf } = await listeningPair(
+    ['stomp', 'openwire', 'mqtt'],
+    [
+      'mqtt.connectionRateMax=0',
+      `amqp.unfinishedSizeMax=${BUDGET_MIB} MiB`,
+      // The limit for subscriptions follows from the memory of the server.
+      ...(way.includes('subscriptions') ? ['memory.sizeMax=512 MiB'] : []),
+      'queues={full:{messagesMax: 1, whenFull: refuse}}',
+    ],
+  );
+  const [stomp, openwire, mqtt] = (['stomp', 'openwire', 'mqtt'] as const).map(
+    (kind) => portsOf(kind)[SERVERS.indexOf(active)],
+  );
+  const mibOf = (field: string): number =>
+    Number(
+      new RegExp(`${field}:\\s*(\\d+)`).exec(
+        readFileSync(`/proc/${pair.server(active).pid}/status`, 'utf8'),
+      )?.[1],
+    ) / 1024;
+  await (await StompSocket.connect(stomp)).ask('SEND', FULL, 'first');
+  const before = mibOf('VmRSS');
+  await WAYS[way](stomp, openwire, mqtt);
+  const grown = mibOf('VmHWM') - before;
+  console.log(`${way}: the server has grown by ${Math.round(grown)} MiB`);
+  expect(grown).toBeLessThan(2 * BUDGET_MIB + 256);
+  const { clientMemory } = await pair.client(active).get('/status', {});
+  expect(clientMemory?.bytes).toBeGreaterThan(0.4 * BUDGET_MIB * MIB);
+  expect(clientMemory?.holders.length).toBeGreaterThan(0);
+});

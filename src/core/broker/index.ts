@@ -155,3 +155,4 @@ export { TOO_MANY_BRANCHES } from './two-phase-commit.ts';
 export { hasLossMark, hasQos2InFlight, LOSS_MARK } from './sessions/lost-subscriptions.ts';
 export { CLIENT_DROP_RULES, DROP_CHOICES, QUEUE_DROP_RULES, type DropRule } from './queues/drop-rules.ts';
 export { MESSAGE_MEMORY_BYTES } from './checkpoint/checkpoint-tracker.ts';
+export type { DeliveryMemory } from './queues/consumer-capacity.ts';

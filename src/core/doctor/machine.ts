@@ -5,6 +5,7 @@ import {
   mountOption,
   parseMounts,
   roundedTimeText,
+  MEMORY_BYTES_MIN,
   type MemoryReport,
 } from '../../base/index.ts';
 import type { HealthCheck } from '../pair/index.ts';
@@ -167,6 +168,13 @@ const LIMIT_SOURCES = {
 
 export function memoryFinding({ limit, state }: MemoryReport): Finding {
   const text = `This server may use ${bytesText(limit.bytes)} of memory (${LIMIT_SOURCES[limit.source]}). The lasting state takes ${bytesText(state.bytes)} of the ${bytesText(state.bytesMax)} that ${state.isStandbyLimit ? 'the standby has' : 'it has'} for it.`;
+  // A machine reports a little less than it has.
+  if (limit.bytes < 0.85 * MEMORY_BYTES_MIN)
+    return warningFinding(
+      'memory',
+      text,
+      `Give each server at least ${bytesText(MEMORY_BYTES_MIN)}. With less, large messages and transactions can end it.`,
+    );
   return state.level === 'ample'
     ? okFinding('memory', text)
     : warningFinding(

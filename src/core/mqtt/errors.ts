@@ -20,8 +20,8 @@ export const mqttErrors = {
     `sent a message with more than ${max} user properties. Put their values into the payload`,
   LS_MQTT_SUBSCRIPTIONS: (max: number) =>
     `could not add another subscription, because it already has ${max} (mqtt.subscriptionsMax). Use wildcards, or raise the limit`,
-  LS_MQTT_MEMORY: (what: string, limit: string) =>
-    `${what}, because the memory for clients is used up: ${limit}. \`lockstep status\` names who holds it. Try again later, or give the server more memory for it`,
+  LS_MQTT_MEMORY: (limit: string) =>
+    `could not add another subscription, because the memory for clients is used up: ${limit}. \`lockstep status\` names who holds it. Try again later, or give the server more memory for it`,
   LS_MQTT_STATE_FULL: (what: string, why: string) => `was refused ${what}, because ${why}`,
   LS_MQTT_NOT_OFFERED: (what: string, why: string) =>
     `sent ${what}, which this server does not support: ${why}`,

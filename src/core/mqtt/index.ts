@@ -12,7 +12,7 @@ export {
   type ConnectPacketFields,
 } from './client-writer.ts';
 export { Decoder, ServerDecoder } from './decoder.ts';
-export { mqttErrors, MqttViolation } from './errors.ts';
+export { MqttViolation } from './errors.ts';
 export { type ConnackProperties, type PacketWriter, type PacketWriterDeps } from './packet-writer.ts';
 export {
   type Ack,

@@ -59,6 +59,8 @@ export type WindowSettings = Readonly<{
    * Returns true if the packet is not longer than the client accepts. Source: MQTT5-3.1.2-24, MQTT5-3.1.2-25.
    */
   fits: (delivery: Delivery) => boolean;
+  /** Returns false if this message of the session's own queue must wait for memory. */
+  hasMemoryFor?: (delivery: Delivery) => boolean;
   /** Called for each message that is left out: with one that does not fit, or with null if it has expired. */
   onDropped?: (unfit: Delivery | null) => void;
 }>;
@@ -173,7 +175,9 @@ export class InflightWindow {
    */
   next(now: number): OutboundPublish | Unassigned | null {
     if (this.inFlight >= this.#settings.inFlightMax) return null;
-    return this.#nextRedelivery() ?? this.#nextFromGroup() ?? this.#nextFromQueue(now);
+    const redelivery = this.#nextRedelivery();
+    if (redelivery === 'waits') return null;
+    return redelivery ?? this.#nextFromGroup() ?? this.#nextFromQueue(now);
   }
 
   /**
@@ -285,7 +289,7 @@ export class InflightWindow {
   /**
    * Returns the next message to redeliver, even if it has expired. Source: MQTT5-4.4.0-1, MQTT5-4.3.3-7.
    */
-  #nextRedelivery(): OutboundPublish | null {
+  #nextRedelivery(): OutboundPublish | 'waits' | null {
     if (this.#toRedeliver.size === 0) return null;
     for (const packetId of this.#toRedeliver) {
       const unacked = required(this.#unacked.get(packetId), 'a message to send again');
@@ -297,6 +301,7 @@ export class InflightWindow {
         // It was dropped from a full queue in the meantime, or given up.
         this.#forget(packetId);
       } else if (this.#settings.fits(queued)) {
+        if (this.#settings.hasMemoryFor?.(queued) === false) return 'waits';
         this.#toRedeliver.delete(packetId);
         return { delivery: queued, packetId, isDup: true };
       } else {
@@ -337,6 +342,7 @@ export class InflightWindow {
     // One entry covers as many messages as the window holds, instead of one entry for each.
     if (qos === 2 && this.#session.isDurable && number >= this.#session.qos2.assignedThrough)
       return { assignThrough: number + this.#settings.inFlightMax };
+    if (this.#settings.hasMemoryFor?.(queued) === false) return null;
     this.#sentThrough = number + 1;
     this.#unacked.set(packetId, { number, qos });
     return { delivery: queued, packetId, isDup: number < this.#perhapsSentThrough[qos] };

@@ -9,14 +9,31 @@ const OPENING_BYTES = 8;
 /** For all commands but messages: before the login, and after it. */
 const [LOGIN_BYTES_MAX, COMMAND_BYTES_MAX] = [16 * 1024, 256 * 1024] as const;
 
-/** `size`: roughly that of the result. */
-export function encodeCommand(command: CommandDraft, size?: number): Buffer {
-  const writer = new DataWriter(size).int(0);
-  COMMAND.write(writer, command);
-  const frame = writer.written;
-  frame.writeUInt32BE(frame.length - SIZE_BYTES);
-  return frame;
+/** Longer bytes are not copied into their frame, so that subscribers can share them. */
+const COPIED_BYTES_MAX = 64 * 1024;
+
+class FrameWriter extends DataWriter {
+  readonly views: Readonly<{ at: number; bytes: Uint8Array }>[] = [];
+
+  override raw(bytes: Uint8Array): this {
+    if (bytes.length < COPIED_BYTES_MAX) return super.raw(bytes);
+    this.views.push({ at: this.written.length, bytes });
+    return this;
+  }
 }
+
+/** Returns the frame in pieces. `size`: roughly that of the frame. */
+export function commandPieces(command: CommandDraft, size?: number): readonly Uint8Array[] {
+  const writer = new FrameWriter(size !== undefined && size < COPIED_BYTES_MAX ? size : undefined).int(0);
+  COMMAND.write(writer, command);
+  const { written, views } = writer;
+  written.writeUInt32BE(views.reduce((sum, { bytes }) => sum + bytes.length, written.length - SIZE_BYTES));
+  if (views.length === 0) return [written];
+  const pieces = views.flatMap(({ at, bytes }, n) => [written.subarray(views[n - 1]?.at ?? 0, at), bytes]);
+  return [...pieces, written.subarray(views.at(-1)?.at)].filter(({ length }) => length > 0);
+}
+
+export const encodeCommand = (command: CommandDraft): Buffer => Buffer.concat(commandPieces(command));
 
 export class OpenWireDecoder {
   /** Null before the login. */

@@ -12,7 +12,7 @@ export {
 } from './commands.ts';
 export { encodeEntries } from './primitives.ts';
 export { malformed } from './errors.ts';
-export { encodeCommand, OpenWireDecoder } from './frames.ts';
+export { commandPieces, encodeCommand, OpenWireDecoder } from './frames.ts';
 export {
   deliveredContent,
   deliveryIdOf,

@@ -6,6 +6,8 @@ import { StompFrame, type Header, type StompVersion } from './frame.ts';
 const [NUL, LF, CR] = [0, 10, 13] as const;
 const [LOGIN_BYTES_MAX, HEAD_BYTES_MAX, HEADERS_MAX] = [16 * 1024, 192 * 1024, 1_000] as const;
 const SHARED_HEAD_MAX = 2_048;
+/** The chunk that ends a frame can have this much of the next ones. */
+const NEXT_BYTES = 64 * 1024;
 const UNESCAPED: Readonly<Record<string, string>> = { '\\n': '\n', '\\r': '\r', '\\c': ':', '\\\\': '\\' };
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -40,10 +42,12 @@ export class StompDecoder {
       this.#bytes = Buffer.from(buffer, byteOffset, total);
       this.#spare -= bytes.length;
     } else {
-      const grown = Buffer.allocUnsafe(total + length);
+      const expected =
+        this.unfinished === null ? Infinity : this.#bodyAt + (this.#length ?? Infinity) + NEXT_BYTES;
+      this.#spare = total < expected ? Math.min(length, expected - total) : length;
+      const grown = Buffer.allocUnsafe(total + this.#spare);
       grown.set(this.#bytes);
       this.#bytes = grown.subarray(0, total);
-      this.#spare = length;
     }
     this.#bytes.set(bytes, length);
   }

@@ -66,17 +66,27 @@ const ESCAPES: Readonly<Record<StompVersion, Readonly<Record<string, string>>>> 
   '1.2': { '\0': ' ', '\r': '\\r', '\n': '\\n', ':': '\\c', '\\': '\\\\' },
 };
 
+type Headers = Iterable<readonly [string, string | null | undefined]>;
+
 /** A header without a value is left out. */
-export function encodeStompFrame(
+export const encodeStompFrame = (
   version: StompVersion,
   command: string,
-  headers: Iterable<readonly [string, string | null | undefined]>,
+  headers: Headers,
   body = NO_BYTES,
-): Buffer {
+): Buffer => Buffer.concat(stompFramePieces(version, command, headers, body));
+
+/** The same without a copy of the body. */
+export function stompFramePieces(
+  version: StompVersion,
+  command: string,
+  headers: Headers,
+  body = NO_BYTES,
+): readonly Buffer[] {
   const escapes = ESCAPES[command === 'CONNECTED' ? '1.0' : version];
   const escaped = (text: string): string => text.replace(/[\0\r\n:\\]/g, (found) => escapes[found] ?? found);
   let head = `${command}\n`;
   for (const [name, value] of headers)
     if (typeof value === 'string') head += `${escaped(name).replaceAll(':', '_')}:${escaped(value)}\n`;
-  return Buffer.concat([Buffer.from(`${head}\n`), body, END]);
+  return [Buffer.from(`${head}\n`), body, END];
 }

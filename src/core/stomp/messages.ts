@@ -1,7 +1,7 @@
 /** Converts between STOMP's frames and the messages of JMS. Source: docs/clients/stomp.md. */
 import { isUtf8 } from '../../base/index.ts';
 import { valueText, type DeliveredJms, type JmsMessage, type WrittenAddress } from '../translation/index.ts';
-import { encodeStompFrame, type StompFrame, type StompVersion } from './frame.ts';
+import { stompFramePieces, type StompFrame, type StompVersion } from './frame.ts';
 
 const MARK_HEADER = 'lockstep-received';
 /** These headers are no properties. A property with such a name gets `PROPERTY_PREFIX`, so that its message can be sent on. */
@@ -100,7 +100,7 @@ export function toStomp(
   own: Readonly<Record<string, string | null>>,
   addressText: (address: WrittenAddress) => string,
   messageTypes: TypeRules['messageTypes'] = 'contentType',
-): Buffer {
+): readonly Buffer[] {
   const body = Buffer.isBuffer(message.body) ? message.body : undefined;
   // In ActiveMQ, a length means that the body is not text.
   const isTyped = version !== '1.0' && messageTypes === 'contentType' && message.contentType !== null;
@@ -134,5 +134,5 @@ export function toStomp(
     if (isFree || (!isReserved(bare) && typeof fixed[name] !== 'string')) headers.push([name, text]);
     else if (fixed[name] !== text) headers.push([PROPERTY_PREFIX + bare, text]);
   }
-  return encodeStompFrame(version, 'MESSAGE', headers, body);
+  return stompFramePieces(version, 'MESSAGE', headers, body);
 }

@@ -45,7 +45,7 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
   'mqtt.connectionsMax': {
     what: 'connections',
     holder: 'from',
-    todo: 'look for programs that open more than they need, and check the limit for open files (ulimit -n)',
+    todo: "look for programs that open more than they need, and check the servers' memory and their limit for open files (ulimit -n)",
     command: 'lockstep clients list',
   },
   'mqtt.retainedMessagesMax': { what: 'retained messages', ...RETAINED },

@@ -1,6 +1,6 @@
 /** Puts into words what holds the memory of the state, and how to free it. */
 import { bytesText, countText, countWithNoun, STATE_KINDS, type StateKind } from '../../base/index.ts';
-import type { MemoryFact, Wording } from './problem.ts';
+import type { MemoryAlarmFact, MemoryFact, Wording } from './problem.ts';
 
 /** Smaller kinds are not named. */
 const PART_MIN = 0.1;
@@ -66,5 +66,21 @@ export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording 
     subject: 'Memory',
     text: `The lasting state takes ${bytesText(state.bytes)} of the ${bytesText(state.bytesMax)} that the ${limitedBy} has for it: ${holders.join(', ')}. ${outlook}`,
     todo: todos.join(', or '),
+  };
+}
+
+export function alarmWording({ cause, alarm, limit }: MemoryAlarmFact): Wording {
+  const when =
+    alarm.step === 'off'
+      ? 'was nearly out of memory within the last minute, so producers and new connections had to wait'
+      : 'is nearly out of memory, so producers and new connections wait, and each consumer gets one message at a time';
+  const disconnects =
+    cause === 'memoryDisconnects'
+      ? ' It has disconnected the clients that held most, and their messages stay queued.'
+      : '';
+  return {
+    subject: 'Memory alarm',
+    text: `The active server ${when}.${disconnects} It uses ${bytesText(alarm.usedBytes)} of ${bytesText(limit.bytes)}, and its heap ${bytesText(alarm.heapBytes)} of ${bytesText(limit.heapBytes)}.`,
+    todo: `${cause === 'memoryDisconnects' ? 'find those clients in the log, under LS_MEMORY_DISCONNECTED, and lower their prefetch or the size of their transactions, or ' : 'if this repeats, '}give both servers more memory`,
   };
 }

@@ -163,8 +163,11 @@ export function* problemFacts(pair: Statuses, now: number): Generator<ProblemFac
 }
 
 function* memoryFacts({ server, memory }: ProblemStatus): Generator<ProblemFact> {
-  if (memory === undefined || memory.state.level === 'ample') return;
-  const { state } = memory;
+  if (memory === undefined) return;
+  const { state, alarm, limit } = memory;
+  if (alarm !== undefined && alarm.recent !== 'off')
+    yield { cause: alarm.recent === 'pausing' ? 'memoryAlarm' : 'memoryDisconnects', alarm, limit };
+  if (state.level === 'ample') return;
   const limitedBy = state.isStandbyLimit ? otherServer(server) : server;
   yield { cause: state.level === 'full' ? 'memoryFull' : 'memoryScarce', state, limitedBy };
 }

@@ -2,7 +2,7 @@
 import { backlogWording } from './backlog-report.ts';
 import { branchWording } from './branch-report.ts';
 import { limitWording } from './limit-problem.ts';
-import { memoryWording } from './memory-problem.ts';
+import { alarmWording, memoryWording } from './memory-problem.ts';
 import { countText, dateText, otherServer, PROBLEM_CAUSES } from '../../base/index.ts';
 import { messageWording } from './message-problems.ts';
 import { rivalObstacle } from './obstacle.ts';
@@ -55,6 +55,9 @@ export function wordingOf(fact: ProblemFact): Wording {
     case 'profilesDiffer':
     case 'restartNeeded':
       return profileWording(fact);
+    case 'memoryAlarm':
+    case 'memoryDisconnects':
+      return alarmWording(fact);
     case 'memoryFull':
     case 'memoryScarce':
       return memoryWording(fact);

@@ -7,6 +7,8 @@ import type {
   PROBLEM_SEVERITIES,
   ProblemCause,
   ServerName,
+  MemoryAlarmReport,
+  MemoryLimit,
   MemoryUse,
   StateMemoryReport,
 } from '../../base/index.ts';
@@ -73,6 +75,11 @@ export type MemoryFact = Fact<
   { state: StateMemoryReport; limitedBy: ServerName }
 >;
 
+export type MemoryAlarmFact = Fact<
+  'memoryAlarm' | 'memoryDisconnects',
+  { alarm: MemoryAlarmReport; limit: MemoryLimit }
+>;
+
 /** Only `server` knows of these. */
 export type ServerFact = Readonly<{ server: ServerName }> &
   (
@@ -106,6 +113,7 @@ export type ProblemFact =
   | LossFact
   | ProfileFact
   | MemoryFact
+  | MemoryAlarmFact
   | LimitFact
   | BranchFact
   | SessionQueueFact

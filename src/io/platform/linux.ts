@@ -1,5 +1,5 @@
 /** Linux, the platform for production. */
-import { controlGroupMemory } from './linux-memory.ts';
+import { controlGroupMemory, processMemory } from './linux-memory.ts';
 import { constants, existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBeingWritten } from './linux-leases.ts';
@@ -38,6 +38,7 @@ export const linux: Platform = {
   // This includes about 45 MiB of Node's own.
   mappedBytes: () =>
     Number(/^RssFile:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0) * 1024,
+  unreclaimableBytes: () => processMemory(),
   groupMemory: () => controlGroupMemory(),
   runnableMs: () => {
     try {

@@ -36,6 +36,7 @@ export const macos: Platform = {
   closeAllOnExec: () => closeOnExec('/dev/fd'),
   hasOpen: () => null,
   mappedBytes: () => 0,
-  groupMemory: () => Infinity,
+  unreclaimableBytes: () => null,
+  groupMemory: () => null,
   runnableMs: () => null,
 };

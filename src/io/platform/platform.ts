@@ -107,8 +107,13 @@ export type Platform = Readonly<{
   hasOpen: (pid: number, file: string) => boolean | null;
   /** Memory of this process that is mapped from files; 0 if the system does not report it. */
   mappedBytes: () => number;
-  /** The memory that the system allows this process and its children; Infinity if it sets no limit. */
-  groupMemory: () => number;
+  /** The memory of this process that the system can't reclaim; null if it does not report that. */
+  unreclaimableBytes: () => number | null;
+  /** Null if the system sets no limit for this process and its children. */
+  groupMemory: () => GroupMemory | null;
   /** The time in which this thread has run or waited for a CPU; null if the system does not report it. */
   runnableMs: () => number | null;
 }>;
+
+/** `unreclaimable`: what the group uses now, without mapped and cached files; null if that can't be read. */
+export type GroupMemory = Readonly<{ limit: number; unreclaimable: () => number | null }>;

@@ -77,6 +77,7 @@ export const windows: Platform = {
   },
   hasOpen: () => null,
   mappedBytes: () => 0,
-  groupMemory: () => Infinity,
+  unreclaimableBytes: () => null,
+  groupMemory: () => null,
   runnableMs: () => null,
 };

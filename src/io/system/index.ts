@@ -12,5 +12,5 @@ export { SystemRandom } from './system-random.ts';
 export { extendSystemdTimeout } from './systemd-timeout.ts';
 export { isWarmUpEnabled } from './warm-up.ts';
 export { waitWhileMissing } from './resource-wait.ts';
-export { memoryLimit } from './memory-limit.ts';
+export { memoryLimit, memorySampler } from './memory-limit.ts';
 export { readManual } from './manual-files.ts';

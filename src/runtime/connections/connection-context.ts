@@ -8,6 +8,9 @@ import type { Connection } from './connection.ts';
 import type { DisconnectReason, ConnectionError } from './disconnect-reason.ts';
 import type { ClientAdmission } from './client-admission.ts';
 import type { DeniedPublishers } from './denied-publishers.ts';
+import type { DeliveryBudget } from './delivery/delivery-budget.ts';
+import type { MemoryAlarm } from './memory-alarm.ts';
+import type { UploadGate } from './upload-gate.ts';
 import type { WorkQueue } from './work-queue.ts';
 import type { MemoryPool } from './memory-budget.ts';
 import type { ConnectionOptions } from './options.ts';
@@ -35,6 +38,9 @@ export interface ConnectionContext {
   readonly readQueue: WorkQueue<() => void>;
   readonly pacer: ProducerPacer;
   readonly spaceGate: SpaceGate;
+  readonly deliveryBudget: DeliveryBudget;
+  readonly uploadGate: UploadGate;
+  readonly memoryAlarm: MemoryAlarm;
   /** For subscriptions, producers and consumers. */
   readonly linkMemory: MemoryPool;
   /** See `MemoryGate.admit`. */

@@ -2,6 +2,7 @@
 import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, Listener, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
+import type { OutputAccount } from './delivery/output-account.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 import type { ClientLogin } from './login.ts';
 import type { SentAddresses } from './sent-addresses.ts';
@@ -25,6 +26,7 @@ export interface Connection {
   readonly session: Session | null;
   /** `since`: pair time (ms) at which the client was accepted. Null before. */
   readonly info: (ConnectionInfo & Readonly<{ since: number }>) | null;
+  readonly output: OutputAccount;
   /** The bytes that are not yet sent to the client. */
   readonly backlog: number;
   /** The client's backlog is full, or the client has left. It then only gets answers. */
@@ -58,8 +60,12 @@ export interface Connection {
   endStream(): void;
   /** Writes one packet or a part of it. `TrafficCounters` counts packets where they are created. */
   write(bytes: Uint8Array): void;
+  /** Writes one frame. A WebSocket still gets it as one message. */
+  writePieces(pieces: readonly Uint8Array[]): void;
   /** Ends the connection for a reason that did not come from the client. */
   close(reason: DisconnectReason): void;
+  /** The same, but discards a long backlog. The client then can't get the reason. */
+  abort(reason: DisconnectReason): void;
   /** Ends the connection. */
   end(action: CloseAction): void;
 }

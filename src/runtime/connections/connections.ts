@@ -30,6 +30,11 @@ import type { Protocol } from './protocol-handler.ts';
 import { describeDisconnect, type DisconnectReason, type ConnectionError } from './disconnect-reason.ts';
 import { ConnectionTable } from './connection-table.ts';
 import { DeliveryLoop } from './delivery-loop.ts';
+import { DeliveryBudget } from './delivery/delivery-budget.ts';
+import { MemoryAlarm } from './memory-alarm.ts';
+import type { SharedBudget } from './memory-budget.ts';
+import { disconnectLargest } from './largest-clients.ts';
+import { UploadGate } from './upload-gate.ts';
 import { Drain } from './drain.ts';
 import { HistoryTrimmer } from './history-trimmer.ts';
 import { endSessions } from './end-sessions.ts';
@@ -60,6 +65,9 @@ export type ConnectionsDeps = Readonly<{
   options: ConnectionOptions;
   /** Absent: the state has no limit. */
   capacities?: Capacities;
+  memory: SharedBudget;
+  /** The size of the `DeliveryBudget`. Absent: no limit. */
+  deliveryBytesMax?: number | undefined;
   /** As `FormatsInUse.isCurrent`. Absent: always. */
   isCurrent?: () => boolean;
   /** `mqtt`, and `jms` for the listeners of all other protocols. */
@@ -81,6 +89,9 @@ const NO_EVENTS: StreamEvents = {
 
 export class Connections {
   readonly memoryGate: MemoryGate;
+  readonly memoryAlarm: MemoryAlarm;
+  readonly deliveryBudget: DeliveryBudget;
+  readonly #uploadGate: UploadGate;
   readonly #deps: ConnectionsDeps;
   readonly #listeners: ClientListeners;
   readonly #warnings: ThrottledWarnings;
@@ -141,6 +152,14 @@ export class Connections {
       onCommit: () => this.#drain.check(),
     });
     this.memoryGate = new MemoryGate({ ...deps, proposedBytes: () => this.#pending.growth });
+    const alarm = (this.memoryAlarm = new MemoryAlarm(clock, () => {
+      if (!this.#isServing || this.#drain.isDraining) return;
+      if (alarm.isOn) for (const read of [...this.#throttled]) read();
+      else this.#resumeReading();
+    }));
+    const { deliveryBytesMax = Number.MAX_SAFE_INTEGER } = deps;
+    this.deliveryBudget = new DeliveryBudget(clock, () => (alarm.isOn ? 0 : deliveryBytesMax));
+    this.#uploadGate = new UploadGate({ pool: deps.memory, clock, options, isMemoryShort: () => alarm.isOn });
     this.spaceGate = new SpaceGate({
       broker,
       clock,
@@ -355,6 +374,12 @@ export class Connections {
     );
   }
 
+  /** See `largest-clients.ts`. */
+  disconnectLargest(bytes: number): number {
+    const pools = [this.#deps.memory, this.memoryGate.links, this.deliveryBudget];
+    return this.#drain.isDraining ? 0 : disconnectLargest(this.#table.all, pools, bytes);
+  }
+
   /** Returns the clocks for the peer: see `pair-clock.ts`. */
   time(): ClockReport {
     return this.#pairClock.report();
@@ -479,6 +504,9 @@ export class Connections {
       readQueue: this.#readQueue,
       pacer: this.#pacer,
       spaceGate: this.spaceGate,
+      deliveryBudget: this.deliveryBudget,
+      uploadGate: this.#uploadGate,
+      memoryAlarm: this.memoryAlarm,
       linkMemory: this.memoryGate.links,
       whyNoMemory: this.memoryGate.admit,
       throttled: this.#throttled,

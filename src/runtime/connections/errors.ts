@@ -47,7 +47,11 @@ export const connectionErrors = {
   LS_CLIENT_ID_SHARED: (who: string, previous: string, next: string) =>
     `Two clients use the same client ID and repeatedly disconnect each other: ${who}, at ${previous} and at ${next}. Give each client its own ID`,
   LS_STALLED: (ms: number) =>
-    `was disconnected, because it read nothing for ${ms} ms (mqtt.stallTimeout) while its backlog was full (mqtt.backlogSizeMax). Check the client and its network, or subscribe to fewer topics`,
+    `was disconnected, because it read nothing for ${ms} ms (mqtt.stallTimeout) while its backlog was full (mqtt.backlogSizeMax) or held up other clients. Check the client and its network, or subscribe to fewer topics`,
+  LS_UPLOAD_STALLED: (ms: number) =>
+    `was disconnected, because its large message made no progress for ${ms} ms (mqtt.stallTimeout) while others were waiting for that memory. Check the client and its network`,
+  LS_MEMORY_DISCONNECTED: (bytes: number) =>
+    `was disconnected, because the server is nearly out of memory and held ${bytesText(bytes)} for it. Its messages stay queued. Lower its prefetch or the size of its transactions, or give the servers more memory`,
   LS_SLOW_CONSUMER: () =>
     'was disconnected, because it fell too far behind for a subscription that is not durable (mqtt.localQueuesSizeMax, mqtt.queueMessagesMax, mqtt.queueSizeMax). Read faster, or use a durable session or subscription',
   LS_QUEUE_PRODUCER_WAITS: (clientId: string, queue: string | null, address: string) =>

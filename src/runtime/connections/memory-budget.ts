@@ -3,17 +3,18 @@
  * limits, because links stay. Source: docs/reference/limits.md, "Memory for clients".
  */
 import { addToTopN, ALL_LINKS_BYTES_MAX, assert, type MemoryUse } from '../../base/index.ts';
-import type { Connection } from './connection.ts';
+import type { ClientIdentity } from '../access/index.ts';
 import type { AmqpOptions } from './jms/options.ts';
 
 const HOLDERS_LISTED_MAX = 5;
 /** The first few links or subscriptions of a connection don't count, so that a new consumer can always make space. */
 const FIRST_LINKS_BYTES = 32 * 1024;
-/** Neither does this much of its input, so that it can always acknowledge. */
-export const FIRST_INPUT_BYTES = 64 * 1024;
 
-export type Holder = Pick<Connection, 'isOpen' | 'remote'> &
-  Readonly<{ login: Pick<Connection['login'], 'identity'> }>;
+export type Holder = Readonly<{
+  isOpen: boolean;
+  remote: string;
+  login: Readonly<{ identity: ClientIdentity | null }>;
+}>;
 
 /** Memory that all connections share. */
 export class MemoryPool {
@@ -46,6 +47,10 @@ export class MemoryPool {
     this.#bytes += bytes;
     if (held > 0) this.#held.set(holder, held);
     else this.#held.delete(holder);
+  }
+
+  holdings(): Iterable<readonly [Holder, number]> {
+    return this.#held;
   }
 
   /** Returns null while less than a tenth is in use. */

@@ -6,7 +6,7 @@ const MIB = 1024 * 1024;
 export const connectionOptions = {
   connectionsMax: count(
     20_000,
-    'Maximum number of open connections, across all listeners and including those that have not sent CONNECT. Further connections are reset immediately, before TLS. The operating system must allow a few hundred more open files than this (ulimit -n); otherwise the server accepts fewer clients.',
+    'Maximum number of open connections, across all listeners and including those that have not sent CONNECT. Further connections are reset immediately, before TLS. A server with little memory has a lower default. The operating system must allow a few hundred more open files than this (ulimit -n); otherwise the server accepts fewer clients.',
     { min: 1, max: 1_000_000, relation: 'same' },
   ),
   connectionRateMax: count(
@@ -21,12 +21,12 @@ export const connectionOptions = {
   ),
   localQueuesSizeMax: size(
     256 * MIB,
-    'Maximum size of the messages queued in memory for all clients without durable sessions, including shared subscriptions that only such clients have. At the limit, the clients with the longest queues are disconnected. Messages for durable sessions are queued on disk.',
+    'Maximum size of the messages queued in memory for all clients without durable sessions, including shared subscriptions that only such clients have. At the limit, the clients with the longest queues are disconnected. Messages for durable sessions are queued on disk. Unless you set it, it is a sixteenth of the memory.',
     { min: 16 * MIB, max: 1024 * 1024 * MIB },
   ),
   stallTimeout: milliseconds(
     60_000,
-    'Time after which a client is disconnected if its backlog is full (mqtt.backlogSizeMax) and it reads nothing.',
+    'Time after which a client is disconnected if its backlog is full (mqtt.backlogSizeMax) and it reads nothing, or if its large message makes no progress while others wait for that memory.',
     { min: 1_000, max: 3_600_000 },
   ),
   connectTimeout: milliseconds(

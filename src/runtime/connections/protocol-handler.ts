@@ -18,7 +18,9 @@ export interface ProtocolHandler {
   readonly isReceiver?: boolean;
   /** Number of bytes that were received but not processed yet. */
   readonly bufferedBytes: number;
-  /** What those bytes begin with. `control`: an acknowledgement, credit or a heartbeat. */
+  /** The size of the messages that are still arriving, if that is not `bufferedBytes`. */
+  readonly uploadBytes?: number;
+  /** What the buffered bytes begin with. `control`: an acknowledgement, credit or a heartbeat. */
   readonly nextInput?: 'message' | 'control' | 'other';
   /** Number of messages that were sent to the client so far. */
   readonly delivered?: number;

@@ -1,7 +1,10 @@
 /**
- * Decides whether the server's load allows the next packet of one client: see `Backpressure` and `ProducerPacer`.
- * Acknowledgements are read for longest, because they make space.
+ * Decides whether the server's load allows the next packet of one client: see `Backpressure`, `ProducerPacer`, `MemoryAlarm`
+ * and `UploadGate`. Acknowledgements are read for longest, because they make space.
  */
+import type { Connection } from './connection.ts';
+import { connectionErrors } from './errors.ts';
+import type { Uploader } from './upload-gate.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import { BEHIND_MESSAGES, type ConsumerPace, type PacedProducer } from './producer-pacer.ts';
 import type { ProtocolHandler } from './protocol-handler.ts';
@@ -9,11 +12,12 @@ import type { ProtocolHandler } from './protocol-handler.ts';
 /** What each client may send during one congestion, rounded up to a whole packet. */
 const CONGESTION_BYTES = 1024;
 
-export class ReadGate implements PacedProducer {
+export class ReadGate implements PacedProducer, Uploader {
   receivedBytes = 0;
+  readonly holder: Connection;
+  readonly resume: () => void;
   readonly #context: ConnectionContext;
   readonly #handler: ProtocolHandler;
-  readonly #read: () => void;
   /** The last congestion that this connection has met, and the number of processed bytes at which it has to wait. */
   #allowance: Readonly<{ congestion: number; until: number }> | null = null;
   /** Number of messages that the pacer has granted. */
@@ -24,14 +28,16 @@ export class ReadGate implements PacedProducer {
   #pace: ConsumerPace | null = null;
   #delivered = 0;
 
-  constructor(context: ConnectionContext, handler: ProtocolHandler, read: () => void) {
+  constructor(context: ConnectionContext, handler: ProtocolHandler, connection: Connection) {
     this.#context = context;
     this.#handler = handler;
-    this.#read = read;
+    this.holder = connection;
+    this.resume = () => connection.read();
   }
 
   get isThrottled(): boolean {
     const context = this.#context;
+    if (context.memoryAlarm.isOn && this.#waitsForMemory) return true;
     const isAllowanceUsed = this.#isAllowanceUsed();
     if (!isAllowanceUsed && !context.isThrottling()) return false;
     if (context.isOverloaded()) return true;
@@ -47,7 +53,7 @@ export class ReadGate implements PacedProducer {
 
   grant(messages: number): void {
     this.#granted = messages;
-    this.#read();
+    this.resume();
   }
 
   /** Lets the handler read. `isLast`: the connection is about to end, so it is not paced. */
@@ -63,14 +69,26 @@ export class ReadGate implements PacedProducer {
     const used = Math.min(this.#messagesRead(), this.#granted);
     this.#readFrom = null;
     pacer.accepted(used);
+    this.#context.memoryAlarm.processed(before - handler.bufferedBytes);
     this.#granted = handler.bufferedBytes === 0 ? 0 : this.#granted - used;
-    if (throttled.size > 0 && handler.bufferedBytes < before) throttled.delete(this.#read);
+    if (throttled.size > 0 && handler.bufferedBytes < before) throttled.delete(this.resume);
+  }
+
+  /** Returns false if a large message must wait before more of it is read. `needsMore`: nothing else holds it up. */
+  mayUpload(needsMore: boolean): boolean {
+    const { uploadBytes, bufferedBytes } = this.#handler;
+    return this.#context.uploadGate.mayRead(this, uploadBytes ?? bufferedBytes, needsMore);
+  }
+
+  onStall(ms: number): void {
+    const text = connectionErrors.LS_UPLOAD_STALLED(ms);
+    this.holder.close({ type: 'stalled', error: { code: 'LS_UPLOAD_STALLED', text } });
   }
 
   /** Queues the connection if it has bytes that must wait. Returns true if so. */
   enqueue(): boolean {
     if (this.#handler.bufferedBytes === 0) return false;
-    if (this.isThrottled) this.#context.throttled.add(this.#read);
+    if (this.isThrottled) this.#context.throttled.add(this.resume);
     else if (this.isPaced) this.#context.pacer.request(this);
     else return false;
     return true;
@@ -89,9 +107,17 @@ export class ReadGate implements PacedProducer {
 
   end(): void {
     const { pacer, throttled } = this.#context;
-    throttled.delete(this.#read);
+    throttled.delete(this.resume);
     pacer.cancel(this);
+    this.#context.uploadGate.end(this);
     if (this.#pace !== null) pacer.release(this.#pace);
+  }
+
+  /** The message of a consumer may be in the way of its acknowledgements, and the leading upload is in the way of all others. */
+  get #waitsForMemory(): boolean {
+    const { memoryAlarm, uploadGate } = this.#context;
+    if (this.#handler.nextInput !== 'message' || uploadGate.isLeading(this)) return false;
+    return !memoryAlarm.hasAllowance || (this.holder.session ?? this.#handler).isReceiver !== true;
   }
 
   get #isBehind(): boolean {

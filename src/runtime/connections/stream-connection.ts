@@ -11,6 +11,8 @@ import type { Connection, ConnectionInfo } from './connection.ts';
 import type { ProtocolHandler, Protocol } from './protocol-handler.ts';
 import { SentAddresses } from './sent-addresses.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
+import { LARGE_BYTES } from './delivery/delivery-budget.ts';
+import { OutputAccount } from './delivery/output-account.ts';
 import { connectionErrors } from './errors.ts';
 import type { Lane } from './work-queue.ts';
 import { ClientLogin } from './login.ts';
@@ -39,6 +41,7 @@ export class StreamConnection implements Connection {
   readonly login: ClientLogin;
   readonly sentAddresses = new SentAddresses();
   readonly listener: Connection['listener'];
+  readonly output: OutputAccount;
   onWrite: Connection['onWrite'] = null;
   readonly #stream: ByteStream;
   readonly #context: ConnectionContext;
@@ -54,7 +57,6 @@ export class StreamConnection implements Connection {
   #isClosed = false;
   /** The part of `ConnectionContext.unprocessed` that belongs to this connection. */
   #unprocessedBytes = 0;
-  #writtenBytes = 0;
   /** The size of the backlog when it became full, which one large message can make much more than the limit. */
   #fullAt: number | null = null;
   /** Bytes have arrived that the server has not come to yet. */
@@ -89,6 +91,13 @@ export class StreamConnection implements Connection {
       isOpen: () => this.#isOpen,
       onResult: () => this.read(),
     });
+    this.output = new OutputAccount({
+      budget: context.deliveryBudget,
+      holder: this,
+      clock,
+      backlog: () => this.backlog,
+      onContended: () => (this.#isOpen ? this.#slowConsumer.onContended() : undefined),
+    });
     const workMs = (): number => this.#handler.workMs ?? 0;
     this.#keepAlive = new KeepAliveTimer({
       clock,
@@ -99,7 +108,7 @@ export class StreamConnection implements Connection {
     this.#slowConsumer = new SlowConsumerDetector({
       clock,
       options,
-      sentBytes: () => this.#writtenBytes - stream.backlog(),
+      sentBytes: () => this.output.sentBytes,
       workMs,
       onStall: (ms) => {
         const text = connectionErrors.LS_STALLED(ms);
@@ -107,7 +116,7 @@ export class StreamConnection implements Connection {
       },
     });
     this.#handler = protocol.createHandler(this);
-    this.#gate = new ReadGate(context, this.#handler, () => this.read());
+    this.#gate = new ReadGate(context, this.#handler, this);
     this.#keepAlive.start(options.connectTimeout);
   }
 
@@ -172,7 +181,10 @@ export class StreamConnection implements Connection {
 
   #isFull(): boolean {
     const { backlog } = this;
-    this.#fullAt = backlog < this.#context.options.backlogSizeMax ? null : (this.#fullAt ?? backlog);
+    const { options, deliveryBudget } = this.#context;
+    const isFull =
+      backlog >= options.backlogSizeMax || (backlog >= LARGE_BYTES && backlog >= deliveryBudget.backlogMax);
+    this.#fullAt = isFull ? (this.#fullAt ?? backlog) : null;
     return this.#fullAt !== null;
   }
 
@@ -187,6 +199,7 @@ export class StreamConnection implements Connection {
         if (!this.#isOpen) return;
         this.#context.traffic.bytesIn += bytes.length;
         this.#gate.receivedBytes += bytes.length;
+        this.#context.memoryAlarm.count(bytes.length);
         // A client without a name does not reset the timer. Otherwise a trickle of bytes could keep the
         // connection open endlessly.
         if (this.#clientId !== null) this.#keepAlive.refresh();
@@ -275,15 +288,29 @@ export class StreamConnection implements Connection {
   write(bytes: Uint8Array): void {
     if (this.#isClosed) return;
     this.#context.traffic.bytesOut += bytes.length;
-    this.#writtenBytes += bytes.length;
     this.#stream.write(bytes);
+    this.output.wrote(bytes);
+    this.#context.memoryAlarm.count(bytes.length);
     this.onWrite?.();
+  }
+
+  writePieces(pieces: readonly Uint8Array[]): void {
+    const [first] = pieces;
+    if (pieces.length === 1 && first !== undefined) return this.write(first);
+    if (pieces.every(({ length }) => length < LARGE_BYTES)) return this.write(Buffer.concat(pieces));
+    if (!this.#isClosed) this.#stream.beginFrame?.(pieces);
+    for (const piece of pieces) this.write(piece);
   }
 
   close(reason: DisconnectReason): void {
     if (!this.#isOpen) return;
     this.#disconnectReason = reason.type;
     this.end(this.#handler.closeActionFor(reason));
+  }
+
+  abort(reason: DisconnectReason): void {
+    this.close(reason);
+    if (this.backlog >= LARGE_BYTES) this.#stream.destroy();
   }
 
   end({ finalBytes, error }: CloseAction): void {
@@ -362,8 +389,10 @@ export class StreamConnection implements Connection {
         mustWait ||
         this.#waitsForOutput ||
         this.#context.readQueue.has(this.#readNow));
+    const waitsForMemory = !this.#gate.mayUpload(!this.#hasUnread && !this.#context.isDraining());
     // A stream without unread bytes is not paused, because a silent client could not be told from the others.
     const mustPause =
+      waitsForMemory ||
       this.#context.isDraining() ||
       (this.#hasUnread && (this.#isPaused || bufferedBytes >= READ_AHEAD_BYTES || this.#gate.isThrottled));
     if (mustPause === this.#isPaused) return;

@@ -9,7 +9,7 @@ import type { DuplicateReporter } from './duplicate-detection.ts';
 import { storeDirectBefore } from './refused-sends.ts';
 
 /** Maximum number of copies in one entry, unless a single message has more subscribers. */
-export const COMMIT_PART_COPIES = 50_000;
+const COMMIT_PART_COPIES = 50_000;
 
 type Done = (isFirst: boolean) => void;
 

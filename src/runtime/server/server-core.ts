@@ -100,6 +100,8 @@ export type ServerSettings = Readonly<{
   access: (broker: Broker) => AccessController;
   clients: Omit<MqttProtocolDeps, 'options' | 'memory' | 'pair' | 'queueRefusal'>;
   paging: PagingSizes;
+  /** As in `ConnectionsDeps`. */
+  deliveryBytesMax?: number | undefined;
   checkpoint: ReplicationDeps['times']['checkpoint'];
   diskReserve: DiskReserve;
   storeCheck: StoreCheckOptions;
@@ -364,6 +366,8 @@ export class ServerCore {
       log,
       options: settings.mqtt,
       isCurrent,
+      memory,
+      deliveryBytesMax: settings.deliveryBytesMax,
       capacities: { own: settings.capacity, ofStandby: () => this.pair.standbyCapacity },
       protocols: {
         mqtt: mqttProtocol({ options: settings.mqtt, memory, pair, queueRefusal, ...settings.clients }),

@@ -1,5 +1,5 @@
 /** Returns the status of this server and what it knows about the pair. */
-import { SERVERS, MEMORY_LEVELS } from '../../base/index.ts';
+import { ALARM_STEPS, SERVERS, MEMORY_LEVELS } from '../../base/index.ts';
 import { hostname } from 'node:os';
 import * as z from 'zod';
 import {
@@ -294,7 +294,9 @@ export const statusEndpoint = endpoint({
           source: z.enum(['machine', 'controlGroup', 'profile']),
           heapBytes: z.number(),
         })
-        .describe("The memory that this server may use, what sets that limit, and the limit of Node's heap."),
+        .describe(
+          "The memory that this server may use, what sets that limit, and what Node's heap has for lasting objects.",
+        ),
       state: z
         .object({
           level: z
@@ -307,6 +309,25 @@ export const statusEndpoint = endpoint({
           offlineSessions: z.number(),
         })
         .describe('The memory that the lasting state takes, with the largest kind first.'),
+      alarm: z
+        .object({
+          step: z.enum(ALARM_STEPS),
+          recent: z.enum(ALARM_STEPS).describe('The highest step of the last minute.'),
+          usedBytes: z.number().describe("What the system can't reclaim."),
+          heapBytes: z.number(),
+          alarms: z.number(),
+          disconnects: z.number(),
+        })
+        .optional()
+        .describe('The measured memory, and what the server does because it is nearly full.'),
+      deliveries: z
+        .object({
+          bytes: z.number(),
+          bytesMax: z.number(),
+          waiting: z.number().describe('Consumers that wait for it.'),
+        })
+        .optional()
+        .describe('The memory for messages on their way to clients.'),
     }),
     xaBranches: z
       .object({

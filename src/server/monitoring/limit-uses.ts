@@ -10,7 +10,7 @@ export type LimitSources = Pick<ServerCore, 'connections' | 'destinations'> &
   Readonly<{
     broker: Broker;
     profile: Pick<Profile, 'mqtt' | 'autoQueues'>;
-    accepted: Pick<AcceptLimits, 'connections' | 'filesForClients'>;
+    accepted: Pick<AcceptLimits, 'connections' | 'filesForClients' | 'bounds'>;
     operators: Pick<OperatorAccounts, 'all'>;
     isManaged: (queue: DeclaredQueueView, broker: Broker) => boolean;
   }>;
@@ -58,8 +58,8 @@ function owned({ broker }: LimitSources, origin: DeclaredQueueView['origin'], ma
 }
 
 export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => LimitUse>> = {
-  'mqtt.connectionsMax': ({ profile, accepted, connections }) => ({
-    max: Math.min(profile.mqtt.connectionsMax, accepted.filesForClients),
+  'mqtt.connectionsMax': ({ accepted, connections }) => ({
+    max: Math.min(accepted.bounds.connectionsMax, accepted.filesForClients),
     used: accepted.connections,
     shares: () => sharesOf(connections.connected(), ({ remote }) => [remote.replace(/:\d+$/, ''), 1]),
   }),

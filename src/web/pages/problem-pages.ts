@@ -29,4 +29,6 @@ export const PROBLEM_PAGES: Readonly<Record<Problem['area'], string> & Partial<R
   limitNear: 'limits',
   memoryFull: 'limits',
   memoryScarce: 'limits',
+  memoryAlarm: 'limits#the-memory-alarm',
+  memoryDisconnects: 'limits#the-memory-alarm',
 };

@@ -274,7 +274,12 @@ class Run {
       mode: 'acknowledge',
       credit: () => consumer.credit,
       fits: ({ bytes }) => bytes <= consumer.sizeMax,
-      untaken: { add: (bytes) => bytes > 0 && this.#assigned.push(consumer), isFull: () => false },
+      memory: {
+        isFull: false,
+        admits: () => true,
+        assigned: () => this.#assigned.push(consumer),
+        sentAll() {},
+      },
       onReady: () => undefined,
     });
     this.model.consumers.push(consumer);

@@ -28,7 +28,9 @@ export async function serve(
   proposals.isImmediate = true;
   const { listener } = await portOf({ name: 'mqtt', transport: 'tcp', isProxied: false });
   const chosen = { ...defaultOptions, ...options };
+  const memory = new SharedBudget(defaultAmqp);
   const connections = new Connections({
+    memory,
     broker,
     proposals,
     access: accessTo(broker),
@@ -39,7 +41,7 @@ export async function serve(
     options: chosen,
     protocols: {
       mqtt: mqttProtocol({
-        memory: new SharedBudget(defaultAmqp),
+        memory,
         options: chosen,
         pair: () => '',
         queueRefusal: () => null,

@@ -259,20 +259,6 @@ test('a client that sends more than mqtt.backlogSizeMax while there is no room i
   expect(writer.packets()).toEqual(numbers.map((n) => `4002000${n}`));
 });
 
-test('partly received packets of all clients share the memory for clients, and free it when they are complete', async () => {
-  const server = await serving();
-  Object.assign(server.memory.amqp, { unfinishedSizeMax: 1_000_000 });
-  const packet = v5.publish('t', 'x'.repeat(500_000), { messageId: 1 });
-  const clients = ['a', 'b', 'c'].map((id) => v5.connected(server, id));
-  for (const client of clients) client.send(packet.subarray(0, -1));
-  await settled(server);
-  expect(server.memory.report()?.holders.map(({ clientId }) => clientId)).toEqual(['a', 'b']);
-  for (const client of clients.slice(0, 2)) client.send(packet.subarray(-1));
-  await settled(server);
-  expect(clients.map(receivedBy)).toEqual([['puback #1 0x10'], ['puback #1 0x10'], ['disconnect 0x97']]);
-  expect([server.memory.bytes, codesOf(server)]).toEqual([0, ['LS_MQTT_MEMORY']]);
-});
-
 test('subscriptions count towards their own memory, except for the first few', async () => {
   const capacities = { own: { bytes: 130_000, heapBytes: 130_000 }, ofStandby: () => null };
   const server = new ConnectionHarness({}, new Broker(), { capacities });

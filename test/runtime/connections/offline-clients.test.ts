@@ -28,6 +28,8 @@ test.each([true, false])(
     server.proposals.commit();
     // The last objects may still be referenced by their last user.
     server.connected('another');
+    // The budget for deliveries forgets them when it recounts.
+    await server.clock.runUntil(() => false, 1_000);
     await turn();
     // V8 also keeps objects while it optimises their functions in the background.
     await expect

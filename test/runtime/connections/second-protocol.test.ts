@@ -8,9 +8,10 @@ import { Broker, NO_PROPERTIES } from '../../../src/core/broker/index.ts';
 import { checkPassed } from '../../../src/core/pair/index.ts';
 import type { ListenerEvents } from '../../../src/ports/index.ts';
 import type { ClientPermissions } from '../../../src/runtime/access/index.ts';
-import { Connections } from '../../../src/runtime/connections/index.ts';
+import { Connections, SharedBudget } from '../../../src/runtime/connections/index.ts';
 import type { Protocol } from '../../../src/runtime/connections/protocol-handler.ts';
 import type { ConnectionContext } from '../../../src/runtime/connections/connection-context.ts';
+import { defaultAmqp } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import {
@@ -76,6 +77,7 @@ class EchoServer {
     const open = async (events: ListenerEvents): Promise<void> => void (this.#events = events);
     const none = async (): Promise<void> => undefined;
     this.connections = new Connections({
+      memory: new SharedBudget(defaultAmqp),
       broker,
       proposals: this.proposals,
       access: accessTo(broker, { anonymous }),

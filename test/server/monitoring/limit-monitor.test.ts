@@ -28,7 +28,7 @@ async function monitored() {
   const { broker, connections, destinations } = pair.server;
   const sources = {
     ...{ broker, connections, destinations, isManaged, operators: { all: [] } },
-    accepted: { connections: 0, filesForClients: ROOMY },
+    accepted: { connections: 0, filesForClients: ROOMY, bounds: { connectionsMax: ROOMY } },
     profile: {
       mqtt: { connectionsMax: ROOMY, retainedMessagesMax: ROOMY, retainedSizeMax: ROOMY },
       autoQueues: { countMax: ROOMY, subscriptionsMax: ROOMY, temporaryMax: ROOMY },

@@ -307,7 +307,7 @@ export const accessTo = (
   });
 
 /** What a test of `ConnectionHarness` can replace. */
-export type ConnectionHarnessDeps = Pick<ConnectionsDeps, 'plugins' | 'capacities'> &
+export type ConnectionHarnessDeps = Pick<ConnectionsDeps, 'plugins' | 'capacities' | 'deliveryBytesMax'> &
   Readonly<{
     access: Partial<AccessOptions>;
     hashing: PasswordHashing;
@@ -384,6 +384,7 @@ export class ConnectionHarness {
     // A test does the work of many turns without running the clock.
     turns.read.stepsMax = turns.deliver.stepsMax = Infinity;
     this.connections = new Connections({
+      memory: this.memory,
       broker,
       proposals: this.proposals,
       access: accessTo(broker, access, hashing),
@@ -394,6 +395,7 @@ export class ConnectionHarness {
       options: chosen,
       plugins,
       capacities: more.capacities,
+      deliveryBytesMax: more.deliveryBytesMax,
       protocols: {
         mqtt: mqttProtocol({
           memory: this.memory,

@@ -11,7 +11,7 @@ import { NOT_OF_THE_PAIR, REASONS } from './reasons.ts';
 const KEYS = [...LIMIT_OPTIONS.keys(), ...Object.keys(LIMITS)];
 
 /** These say what things cost, and what happens near a limit. */
-const OTHER_TABLES = /^\| (?:keys|in use|what \| takes|state|addition) \|/;
+const OTHER_TABLES = /^\| (?:keys|a server with|what \| takes|what \| when it runs short|when|addition) \|/;
 
 /** The first cell of each row in the tables of limits. A cell that is only a key stands for that key. */
 const PAGE_ROWS = readFileSync(join(projectDirectory, 'docs/reference/limits.md'), 'utf8')

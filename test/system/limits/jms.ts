@@ -54,13 +54,13 @@ function transactionRow(queue: string, limits: readonly string[], make: (more: n
 
 const LONGEST_TRANSACTION = transactionRow(
   'longest-transaction',
-  ['amqp.transactionMessagesMax', 'amqp.credit', 'a transaction', 'unsettled messages of an AMQP consumer'],
+  ['amqp.transactionMessagesMax', 'amqp.credit', 'a transaction', 'unsettled messages of a consumer'],
   (more) => times(maxOf('amqp.transactionMessagesMax') + more, (n) => amqpBytes(Buffer.from(String(n)))),
 );
 
 const LARGEST_TRANSACTION = transactionRow(
   'largest-transaction',
-  ['amqp.transactionSizeMax', 'open transactions and partly received messages'],
+  ['amqp.transactionSizeMax', 'open transactions'],
   (more) => {
     const bytes = maxOf('amqp.transactionSizeMax') - '$queue/largest-transaction'.length - 128;
     const header = amqpBytes(Buffer.of()).indexOf(Buffer.of(0, 0x53, 0x73));

@@ -29,7 +29,6 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...[
       'AMQP frame',
       'producers and consumers of a connection',
-      'messages that the consumers of an AMQP',
       'failures of a message for an AMQP consumer of a topic',
     ],
     ...[

@@ -6,7 +6,7 @@ import type { TransientDelivery } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import { plainSubscription } from '../operations/subscription.ts';
-import type { Consumer } from '../queues/consumer-capacity.ts';
+import type { Consumer, DeliveryMemory } from '../queues/consumer-capacity.ts';
 import {
   MemberDeliveries,
   type Fault,
@@ -17,8 +17,18 @@ import {
 } from '../queues/unacked-deliveries.ts';
 import type { ConsumedMessage, ConsumerEnd, ConsumerOptions, QueueConsumer } from './queue-consumer.ts';
 
-/** A consumer gets no further messages while those that it has not taken have this size. */
-const UNTAKEN_BYTES_MAX = 1024 * 1024;
+/** For the server's own consumers, which are few. */
+function fixedMemory(bytesMax = 1024 * 1024): DeliveryMemory {
+  let bytes = 0;
+  return {
+    get isFull() {
+      return bytes >= bytesMax;
+    },
+    admits: () => true,
+    assigned: (message) => void (bytes += message.bytes),
+    sentAll: () => void (bytes = 0),
+  };
+}
 
 /** A client that releases a message each time it can't process it would otherwise get it for ever. */
 const RELEASES_MAX = 20;
@@ -43,7 +53,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   hasOverflowed = false;
   readonly #options: ConsumerOptions;
   readonly #membership: Membership;
-  #untakenBytes = 0;
+  readonly #memory: DeliveryMemory;
   #isDrained = false;
 
   constructor(options: ConsumerOptions, selector: Selector | null, membership: Membership) {
@@ -52,6 +62,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     this.ownAttempts = options.ownAttempts ?? 0;
     this.#options = options;
     this.#membership = membership;
+    const memory = (this.#memory = options.memory ?? fixedMemory());
     this.onReady = () => {
       if (this.isAttached) options.onReady();
     };
@@ -62,13 +73,9 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       isBrowser: options.mode === 'browse',
       obeysPrefetchMax: options.obeysPrefetchMax === true,
       takesDirect: options.mode === 'acknowledge' ? options.takesDirect : undefined,
-      hasCapacity: () =>
-        !this.hasOverflowed &&
-        this.#untaken() < options.credit() &&
-        this.#untakenBytes < UNTAKEN_BYTES_MAX &&
-        options.untaken?.isFull() !== true,
+      hasCapacity: () => !this.hasOverflowed && this.#untaken() < options.credit() && !memory.isFull,
       fits: ({ message }) => options.fits(message),
-      onAssigned: ({ bytes }) => this.#addUntaken(bytes),
+      memory,
     };
     const { group } = membership;
     group.join(this, plainSubscription(group.names.filter, options.mode === 'presettled' ? 0 : 1), null);
@@ -110,7 +117,6 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     const delivery = unacked?.takeDelivery() ?? this.pendingQos0.shift();
     if (delivery === undefined) return null;
     const { message, history } = delivery;
-    this.#addUntaken(-message.bytes);
     return {
       message,
       deliveryCount: history?.count ?? 0,
@@ -124,12 +130,9 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (!this.isAttached) return;
     const { groups, group } = this.#membership;
     if (this.groupDeliveries.waiting > 0)
-      for (const unacked of this.groupDeliveries.takeExcess(this.#options.credit())) {
-        this.#addUntaken(-unacked.delivery.message.bytes);
+      for (const unacked of this.groupDeliveries.takeExcess(this.#options.credit()))
         unacked.owner.requeue(unacked, null);
-      }
-    // A presettled message may have been purged before it arrived here.
-    if (this.#untaken() === 0) this.#addUntaken(-this.#untakenBytes);
+    if (this.#untaken() === 0) this.#memory.sentAll();
     this.#isDrained = false;
     groups.offer(this);
     groups.awaitDrain(
@@ -185,7 +188,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (!this.isAttached) return;
     const { groups, group, leave } = this.#membership;
     this.consumer = null;
-    this.#addUntaken(-this.#untakenBytes);
+    this.#memory.sentAll();
     groups.forget(this);
     const held = this.groupDeliveries.takeUnacked();
     // Those of a transaction that is being committed must not return: it may already have removed them.
@@ -203,11 +206,6 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     if (!group.has(this)) return;
     if (this.#options.mode === 'presettled') for (const { message } of unsent) group.requeueUnsent(message);
     leave(this);
-  }
-
-  #addUntaken(bytes: number): void {
-    this.#untakenBytes += bytes;
-    this.#options.untaken?.add(bytes);
   }
 
   /** Number of messages that are assigned to the consumer and that it has not taken. */

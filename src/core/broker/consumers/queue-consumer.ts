@@ -8,7 +8,7 @@
  */
 import type { Message } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
-import type { ConsumerClient } from '../queues/consumer-capacity.ts';
+import type { ConsumerClient, DeliveryMemory } from '../queues/consumer-capacity.ts';
 import type { Fault, LostConsumer, RejectionKind, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 export type ConsumerOptions = Readonly<{
@@ -35,11 +35,8 @@ export type ConsumerOptions = Readonly<{
   credit: () => number;
   /** False if the message is larger than the client accepts. It then waits for another consumer. */
   fits: (message: Message) => boolean;
-  /**
-   * A total for several consumers: the size of the messages that `take` has yet to return. While it is full, the consumer
-   * gets no more; call `offer` afterwards.
-   */
-  untaken?: Readonly<{ add: (bytes: number) => void; isFull: () => boolean }>;
+  /** Without it, the messages that `take` has yet to return have a fixed limit. */
+  memory?: DeliveryMemory;
   /** `take` has a message, or `isDrained` has become true. */
   onReady: () => void;
 }>;

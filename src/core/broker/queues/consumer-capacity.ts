@@ -17,6 +17,17 @@ export type ConsumerClient = Readonly<{
   forward?: Readonly<{ name: string; failure: () => Readonly<{ why: string; todo: string }> | null }>;
 }>;
 
+/** Limits the messages that a consumer was assigned and has not sent yet. */
+export interface DeliveryMemory {
+  /** It gets no more before `sentAll`, or before its turn. */
+  readonly isFull: boolean;
+  /** Returns false if this message must wait for memory. It is then full, and the consumer calls `offer` when it has its turn. */
+  admits(message: Message): boolean;
+  assigned(message: Message): void;
+  /** It has sent or given back all that it was assigned. */
+  sentAll(): void;
+}
+
 /** The connection that delivers from a member's session, as seen by its groups. */
 export interface Consumer {
   /** It gets only the messages that match. */
@@ -38,8 +49,7 @@ export interface Consumer {
   }>;
   /** Returns true if it may get messages that are not stored: see direct-deliveries.ts. */
   takesDirect?: (() => boolean) | undefined;
-  /** Called for each message that it will get. */
-  onAssigned?(message: Message): void;
+  readonly memory?: DeliveryMemory;
   /**
    * Returns true if a message with this QoS could be sent immediately. The client must be reading and have no queued
    * messages of its own. With QoS 1 and 2, its window must also have capacity and a free number. After returning

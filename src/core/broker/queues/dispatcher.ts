@@ -658,6 +658,11 @@ export class Dispatcher implements DeliveryOwner {
       }
       const delivery = this.#deliveryFor(member, queued);
       if (!consumer.fits(delivery)) continue;
+      if (consumer.memory?.admits(delivery.message) === false) {
+        candidates.delete(member);
+        member.groupDeliveries?.addBlocked(this, qos);
+        continue;
+      }
       if (isSuspect) this.#lastAttempts ??= new LastAttempts();
       if (this.#lastAttempts?.admit(member, isSuspect, this.#dispatchedAt) !== false)
         return { member, delivery };
@@ -670,7 +675,7 @@ export class Dispatcher implements DeliveryOwner {
   #takeTurn({ candidates }: Selection, { member, delivery }: Assignment): void {
     if (candidates.size > 1 && candidates.delete(member)) candidates.add(member);
     member.groupDeliveries?.rotate(this);
-    member.consumer?.onAssigned?.(delivery.message);
+    member.consumer?.memory?.assigned(delivery.message);
   }
 
   #lend(unacked: UnackedDelivery): void {

@@ -21,7 +21,7 @@ export type CommitProgress = Readonly<{
  * Its commit takes several entries, and nothing can undo it. `sends` and `settles` are what remains. It is stored as `prepared` and
  * `progress`, so that a part does not write all messages again.
  */
-export type CommittingBranch = Omit<PreparedBranch, 'stage'> &
+type CommittingBranch = Omit<PreparedBranch, 'stage'> &
   Readonly<{ stage: 'committing'; prepared: PreparedBranch; progress: CommitProgress }>;
 
 /** A branch that still has work. */

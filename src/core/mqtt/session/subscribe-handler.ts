@@ -138,7 +138,7 @@ export class SubscribeHandler {
     }
     const limit = memory?.whyNot(name) ?? null;
     if (limit !== null) {
-      warn('LS_MQTT_MEMORY', mqttErrors.LS_MQTT_MEMORY('could not add another subscription', limit));
+      warn('LS_MQTT_MEMORY', mqttErrors.LS_MQTT_MEMORY(limit));
       return REASON.quotaExceeded;
     }
     memory?.add(name);

@@ -27,6 +27,8 @@ export class WebSocketStream implements ByteStream {
   readonly #coalescer = new WriteCoalescer((pieces) => {
     for (const piece of pieces) this.#send(OPCODE.binary, piece);
   });
+  /** Of the text protocol's frame that is being written. */
+  #piecesLeft = 0;
   #unansweredPing: Buffer | null = null;
   /** The close frame was sent, and nothing may follow it. */
   #isClosing = false;
@@ -65,9 +67,21 @@ export class WebSocketStream implements ByteStream {
     });
   }
 
+  beginFrame(pieces: readonly Uint8Array[]): void {
+    if (!this.#isText || this.#isClosing) return;
+    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    this.#carrier.write(
+      frameHeader(pieces.every((piece) => isUtf8(piece)) ? OPCODE.text : OPCODE.binary, length),
+    );
+    this.#piecesLeft = pieces.length;
+  }
+
   write(bytes: Uint8Array): void {
-    if (this.#isText) this.#send(isUtf8(bytes) ? OPCODE.text : OPCODE.binary, bytes);
-    else this.#coalescer.write(bytes);
+    if (!this.#isText) return this.#coalescer.write(bytes);
+    if (this.#piecesLeft === 0) this.beginFrame([bytes]);
+    if (this.#piecesLeft === 0) return;
+    this.#piecesLeft -= 1;
+    this.#carrier.write(bytes);
   }
 
   backlog(): number {

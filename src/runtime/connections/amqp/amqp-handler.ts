@@ -35,6 +35,8 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
   readonly hasFlowControl = true;
   readonly #engine: AmqpConnection;
   readonly #sasl: SaslLogin;
+  /** The parts of messages whose last frames have not arrived. */
+  #unfinishedBytes = 0;
 
   /** `onOutput`: called when the engine has output that waits for its `flush`. */
   constructor(connection: Connection, deps: JmsHandlerDeps, onOutput: (engine: AmqpConnection) => void) {
@@ -52,7 +54,12 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
         messageSizeMax,
         idleTimeout,
       },
-      budget: this.budget,
+      budget: {
+        take: (bytes) => this.#takeUnfinished(bytes),
+        giveBack: (bytes) => void (this.#unfinishedBytes -= bytes),
+        whyNoLink: (bytes) => this.budget.whyNoLink(bytes),
+        addLink: (bytes) => this.budget.addLink(bytes),
+      },
       write: (bytes) => connection.write(bytes),
       onOutput: () => onOutput(this.#engine),
       handler: this.#engineHandler(),
@@ -66,6 +73,10 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
 
   get bufferedBytes(): number {
     return this.#engine.bufferedBytes;
+  }
+
+  get uploadBytes(): number {
+    return this.bufferedBytes + this.#unfinishedBytes;
   }
 
   get nextInput(): 'message' | 'control' | 'other' {
@@ -107,6 +118,15 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
     this.#engine.lose();
     super.ended();
     if (this.client === null && !this.isStopping) this.#sasl.ended();
+  }
+
+  /** A client can send on many links in turn, and waiting would finish none of those messages. */
+  #takeUnfinished(bytes: number): string | null {
+    const { amqp: limits } = this.deps.context;
+    const key = limits.messageSizeMax > limits.transactionSizeMax ? 'messageSizeMax' : 'transactionSizeMax';
+    if (this.#unfinishedBytes + bytes > limits[key]) return `amqp.${key} is ${limits[key]}`;
+    this.#unfinishedBytes += bytes;
+    return null;
   }
 
   #engineHandler(): EngineHandler {

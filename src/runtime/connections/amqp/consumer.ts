@@ -27,6 +27,7 @@ import { mergeAnnotations, storedHops, toAmqp } from '../../../core/translation/
 import type { Transaction } from '../destinations.ts';
 import { JmsConsumer, NOT_PROCESSED, rejectionText } from '../jms/consumer.ts';
 import type { LinkNode } from '../jms/link.ts';
+import { ConsumerAccount } from '../delivery/consumer-account.ts';
 import { ClientSession } from '../jms/client-session.ts';
 import { jmsErrors, type Refusal } from '../jms/errors.ts';
 import { transactionKey, type HostedLink, type LinkHost } from './link-host.ts';
@@ -82,8 +83,8 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
   readonly #defaultOutcome: AmqpOutcome;
   /** True if a message was too large for the link. */
   #hasSkipped = false;
-  /** Size of the message whose last frames wait for the client's window. */
-  #unfinishedBytes = 0;
+  /** Counts the message whose last frames wait for the client's window; null until there was one. */
+  #unfinished: ConsumerAccount | null = null;
 
   constructor(
     link: OutgoingLink<Sent>,
@@ -138,7 +139,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
   }
 
   sent(): void {
-    this.#setUnfinished(0);
+    this.#unfinished?.sentAll();
   }
 
   outcome(
@@ -185,12 +186,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     const end = how === 'clean' ? this.#cleanEnd : how;
     if (end === 'clean' && this.#isTransacted) this.#transactions.keepOutcomesOf(this.link);
     super.stop(end, which);
-    this.#setUnfinished(0);
-  }
-
-  #setUnfinished(bytes: number): void {
-    this.#host.unsentBytes += bytes - this.#unfinishedBytes;
-    this.#unfinishedBytes = bytes;
+    this.#unfinished?.sentAll();
   }
 
   protected override fits(message: Message): boolean {
@@ -245,7 +241,10 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     if (unacked !== null) link.send(parts, { unacked, annotations, expiresAt: message.expiresAt });
     else if (link.attach.senderSettleMode === 'unsettled') link.send(parts, null);
     else link.sendSettled(parts);
-    if (link.hasUnfinished) this.#setUnfinished(message.bytes);
+    if (!link.hasUnfinished) return;
+    const { context, connection } = this.#host;
+    this.#unfinished ??= new ConsumerAccount({ budget: context.deliveryBudget, output: connection.output });
+    this.#unfinished.assigned(message);
   }
 
   #apply(acquired: Acquired, outcome: AmqpOutcome): void {

@@ -6,10 +6,9 @@ import { turnsOf } from '../../../base/index.ts';
 import type { ConsumerEnd } from '../../../core/broker/index.ts';
 import type { LoginRefusal } from '../../access/index.ts';
 import type { CloseAction, DisconnectReason } from '../disconnect-reason.ts';
-import { jmsErrors, orRefusal, overLimit, Refusal, refusal } from './errors.ts';
+import { jmsErrors, orRefusal, Refusal, refusal } from './errors.ts';
 import { JmsClient, type ClientTerms } from './jms-client.ts';
 import { JmsHandler } from './jms-handler.ts';
-import { FIRST_INPUT_BYTES, MemoryBudget } from '../memory-budget.ts';
 import { partingWords, type PartingWords } from './parting.ts';
 import { SendQueue, type Send } from './send-queue.ts';
 
@@ -61,9 +60,6 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   #afterSends: Readonly<{ isDue: (queue: SendQueue) => boolean; action: () => void }> | null = null;
   /** The queue that got the last message. */
   #lastQueue: SendQueue | null = null;
-  /** An unfinished frame counts apart, because a transaction that is too large must fail without its connection. */
-  readonly #frameBudget = new MemoryBudget(this.deps.context, this.connection);
-  #unfinishedBytes = 0;
   #wasBlocked = false;
   #end: ConsumerEnd = 'interrupted';
 
@@ -157,7 +153,6 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   }
 
   override ended(): void {
-    this.#chargeUnfinished();
     this.#afterSends = null;
     this.closeLinks(this.#end);
     super.ended();
@@ -232,18 +227,17 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     if (result !== null) this.#onLogin?.(result.type === 'refused' ? result : null);
   }
 
-  #handleAll(): Refusal | null {
+  #handleAll(): void {
     const { connection } = this;
     if (this.client === null) this.#takeLogin();
     while (connection.isOpen && !connection.mustWait) {
       const before = this.bufferedBytes;
       const command = this.decoder.next();
-      if (command === null) return this.#chargeUnfinished();
+      if (command === null) return;
       this.commandBytes = before - this.bufferedBytes;
       turnsOf(this.deps.context.clock).count(1);
       this.handle(command);
     }
-    return null;
   }
 
   #flush(): void {
@@ -283,17 +277,6 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     const queue = this.#lastQueue;
     const isCause = queue !== null && (this.#hasTooManySends() || this.#afterSends?.isDue(queue) === false);
     return isCause ? (queue.obstacle?.text ?? null) : null;
-  }
-
-  #chargeUnfinished(): Refusal | null {
-    const bytes = this.connection.isOpen ? Math.max(this.bufferedBytes - FIRST_INPUT_BYTES, 0) : 0;
-    const added = bytes - this.#unfinishedBytes;
-    if (added < 0) this.#frameBudget.giveBack(-added);
-    const limit = added > 0 ? this.#frameBudget.take(added) : null;
-    if (limit !== null)
-      return overLimit(`too many large messages are arriving: ${limit}. Send it again later`);
-    this.#unfinishedBytes = bytes;
-    return null;
   }
 }
 

@@ -12,6 +12,7 @@ import type {
   UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import { mqttText } from '../../../core/translation/index.ts';
+import { ConsumerAccount } from '../delivery/consumer-account.ts';
 import { SLOW_CONSUMER } from '../disconnect-reason.ts';
 import type { ClientSession } from './client-session.ts';
 import { quoted, type Refusal } from './errors.ts';
@@ -20,8 +21,6 @@ import type { Link, LinkNode, LinkView } from './link.ts';
 
 /** A consumer with this many unsettled messages gets no more, whatever its credit. */
 const UNSETTLED_MAX = 100_000;
-/** The consumers of a connection get no further messages while those that are not sent completely have this size. */
-const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 
 export const NOT_PROCESSED = 'its consumers could not process it';
 
@@ -46,6 +45,7 @@ export abstract class JmsConsumer implements Link {
   /** Null before `start` and after `stop`. */
   protected member: QueueConsumer | null = null;
   protected isAtUnsettledMax = false;
+  readonly #memory: ConsumerAccount;
   #shown: Pick<LinkView, 'name' | 'address' | 'selector'>;
   /** See `JmsClient.add`. */
   readonly #commandBytes: number | null;
@@ -62,6 +62,17 @@ export abstract class JmsConsumer implements Link {
     this.node = node;
     this.#commandBytes = commandBytes ?? null;
     this.#shown = { name, address, selector: null };
+    const deliverLater = (): void => {
+      client.schedule(this);
+      client.quota.continueLater();
+    };
+    this.#memory = new ConsumerAccount({
+      budget: client.context.deliveryBudget,
+      output: connection.output,
+      unsettled: () => this.unsettled,
+      retry: deliverLater,
+      onWait: () => (this.#mustAnswerDrain ? deliverLater() : undefined),
+    });
     this.options = {
       obeysPrefetchMax: true,
       ...terms,
@@ -75,14 +86,7 @@ export abstract class JmsConsumer implements Link {
       credit: () => this.#usableCredit(),
       fits: (message) => this.fits(message),
       takesDirect: () => this.takesDirect,
-      untaken: {
-        add: (bytes) => void (client.unsentBytes += bytes),
-        isFull: () => {
-          if (client.unsentBytes < UNSENT_BYTES_MAX) return false;
-          client.schedule(this);
-          return true;
-        },
-      },
+      memory: this.#memory,
       onReady: () => {
         if (this.member?.hasOverflowed === true) return connection.close(SLOW_CONSUMER);
         client.schedule(this);
@@ -167,8 +171,10 @@ export abstract class JmsConsumer implements Link {
       traffic.payloadOut += next.message.payload.length;
       client.quota.sent(next.message.bytes);
       this.send(next, now);
+      if (next.unacked !== null) this.#memory.lent();
     }
-    if (member.isDrained || this.isAtUnsettledMax) this.drained();
+    if (member.isDrained || (this.#mustAnswerDrain && (this.isAtUnsettledMax || this.#memory.isWaiting)))
+      this.drained();
     if (this.member === null) return;
     member.offer(this.isDraining);
     if (member.undelivered >= (client.furthestBehind?.undelivered ?? 0)) client.furthestBehind = member;
@@ -190,6 +196,7 @@ export abstract class JmsConsumer implements Link {
     );
     if (client.furthestBehind === this.member) client.furthestBehind = null;
     this.member = null;
+    this.#memory.end();
   }
 
   /** As `QueueConsumer.fail`, but the message is not to blame if the server has held up or refused the program's work. */
@@ -205,9 +212,14 @@ export abstract class JmsConsumer implements Link {
     else this.member?.fail(unacked, why, annotations, isHeldUp ? 'none' : fault);
   }
 
+  /** A client that asks for what is there can't wait for memory. But a browser would take the answer for the end of its queue. */
+  get #mustAnswerDrain(): boolean {
+    return this.isDraining && (this.options.mode !== 'browse' || this.unsettled >= UNSETTLED_MAX);
+  }
+
   #usableCredit(): number {
     if (!this.canSend) return 0;
-    const free = UNSETTLED_MAX - this.unsettled;
+    const free = Math.min(UNSETTLED_MAX - this.unsettled, this.#memory.credit);
     this.isAtUnsettledMax = free <= 0;
     if (!this.client.connection.isBacklogged) return Math.min(this.credit, free);
     this.client.schedule(this);

@@ -83,7 +83,7 @@ export const amqpOptions = {
   ),
   unfinishedSizeMax: size(
     256 * MIB,
-    'Memory for the open transactions and the partly received and waiting messages of all connections together, including those of MQTT.',
+    'Memory for the open transactions and the partly received and waiting messages of all connections together, including those of MQTT. Unless you set it, it is an eighth of the memory.',
     { min: MIB, max: 1024 * 1024 * MIB },
   ),
 } as const;

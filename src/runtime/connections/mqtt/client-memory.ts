@@ -1,6 +1,6 @@
 /** Charges what the server holds for one MQTT connection to the memory for clients. Source: docs/reference/limits.md. */
 import type { SubscriptionMemory } from '../../../core/mqtt/index.ts';
-import { FIRST_INPUT_BYTES, MemoryBudget, type Holder, type Pools } from '../memory-budget.ts';
+import { MemoryBudget, type Holder, type Pools } from '../memory-budget.ts';
 
 /** A durable session is stored as one value, so one client can't have all the memory of a large server. */
 const CLIENT_BYTES_MAX = 256 * 1024 * 1024;
@@ -13,19 +13,10 @@ export class ClientMemory implements SubscriptionMemory {
   readonly #shared: Pools['memory'];
   /** Includes those that are not committed yet. */
   readonly #subscriptions = new Set<string>();
-  #inputBytes = 0;
 
   constructor(pools: Pools, holder: Holder) {
     this.budget = new MemoryBudget(pools, holder);
     this.#shared = pools.memory;
-  }
-
-  /** Counts the input that is not processed yet. Returns the limit if that has grown beyond it; otherwise null. */
-  holdInput(bytes: number): string | null {
-    const added = Math.max(bytes - FIRST_INPUT_BYTES, 0) - this.#inputBytes;
-    this.#inputBytes += added;
-    this.budget.addExtra(added);
-    return added > 0 ? this.#shared.whyNot(0) : null;
   }
 
   whyNot(name: string): string | null {
@@ -47,6 +38,5 @@ export class ClientMemory implements SubscriptionMemory {
   end(): void {
     this.#subscriptions.clear();
     this.budget.endLinks();
-    this.holdInput(0);
   }
 }

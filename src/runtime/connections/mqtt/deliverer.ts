@@ -17,6 +17,7 @@ import type {
   WindowSettings,
 } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
+import { ConsumerAccount } from '../delivery/consumer-account.ts';
 import { DeliveryQuota } from '../delivery-quota.ts';
 import { SLOW_CONSUMER } from '../disconnect-reason.ts';
 import { REPLAY_PART, RetainedSender } from './retained-sender.ts';
@@ -41,6 +42,7 @@ export class Deliverer {
   readonly #window: InflightWindow;
   readonly #windowSettings: WindowSettings & { inFlightMax: number };
   readonly #quota: DeliveryQuota;
+  readonly #memory: ConsumerAccount;
   readonly #retainedSender: RetainedSender;
   /** Numbers of messages that the client has acknowledged, to be settled in one proposal. */
   #settled: number[] = [];
@@ -61,7 +63,14 @@ export class Deliverer {
     this.#deps = deps;
     this.session = session;
     this.#quota = new DeliveryQuota(context, deps.connection);
+    this.#memory = new ConsumerAccount({
+      budget: context.deliveryBudget,
+      output: deps.connection.output,
+      unsettled: () => session.groupDeliveries?.unsettled ?? 0,
+      retry: this.#quota.continueLater,
+    });
     this.#windowSettings = {
+      hasMemoryFor: ({ message }) => this.#memory.admits(message),
       level: settings.level,
       inFlightMax: this.#inFlightMax,
       fits: (delivery) => this.#mayGet(delivery),
@@ -90,6 +99,7 @@ export class Deliverer {
     context.broker.groupDispatch.consume(this.session, {
       hasCapacity: (granted) => this.#hasCapacity(granted),
       obeysPrefetchMax: true,
+      memory: this.#memory,
       progress: () => ({
         inFlight: this.#window.inFlight,
         acknowledged: this.#acknowledged,
@@ -110,6 +120,7 @@ export class Deliverer {
   /** Stops sending. */
   end(): void {
     this.#retainedSender.end();
+    this.#memory.end();
     this.#window.end(this.#windowSettings);
   }
 
@@ -148,6 +159,9 @@ export class Deliverer {
     // Nobody acknowledges messages that were left out, so check here whether more can follow.
     this.#retainedSender.sendNext();
     this.#reserve();
+    const { groupDeliveries: assigned, pendingQos0 } = this.session;
+    if (assigned !== null && assigned.waiting + assigned.pending + pendingQos0.length === 0)
+      this.#memory.sentAll();
     context.broker.groupDispatch.offer(this.session);
   };
 
@@ -217,6 +231,7 @@ export class Deliverer {
     const { groupDeliveries } = this.session;
     if (!this.#deps.connection.isOpen || this.#deps.connection.isBacklogged || groupDeliveries === null)
       return false;
+    if (this.#memory.isFull || this.#memory.credit === 0) return false;
     return granted === 0 ? groupDeliveries.pending < this.#inFlightMax : this.#window.hasCapacity();
   }
 
@@ -261,6 +276,7 @@ export class Deliverer {
     traffic.messagesOut += 1;
     traffic.payloadOut += delivery.message.payload.length;
     this.#quota.sent(delivery.message.bytes);
+    if (this.session.groupDeliveries !== null) this.#memory.lent();
     for (const piece of encoder.publish(delivery, sent, now)) connection.write(piece);
   }
 

@@ -17,11 +17,9 @@ import {
 } from '../../../core/broker/index.ts';
 import {
   Decoder,
-  mqttErrors,
   MqttSession,
   MqttViolation,
   pairsPassed,
-  REASON,
   reasonName,
   type ClientReply,
   type PendingAck,
@@ -122,6 +120,10 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     return this.#decoder.bufferedBytes + (this.#blocked?.bytes ?? 0);
   }
 
+  get uploadBytes(): number {
+    return this.#decoder.bufferedBytes;
+  }
+
   get nextInput(): 'message' | 'control' | 'other' {
     return this.#blocked === null || this.#context.isDiskFull() ? this.#decoder.peek() : 'message';
   }
@@ -153,7 +155,6 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       const error = { code: failure.code, text: failure.message };
       connection.end({ finalBytes: this.#protocol.violated(failure), error });
     }
-    this.#chargeInput();
     this.#deliverer?.flush();
     this.#answerRefused();
     if (this.#blocked !== null && connection.isOpen) this.#limitWait();
@@ -238,19 +239,6 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       });
     const text = mqttConnectionErrors.LS_CONNECT_TIMEOUT(ms);
     return { finalBytes: null, error: { code: 'LS_CONNECT_TIMEOUT', text } };
-  }
-
-  /** Only a packet that is still arriving is refused. Reading has already stopped for those that wait for the server. */
-  #chargeInput(): void {
-    const connection = this.#connection;
-    if (!connection.isOpen) return;
-    const limit = this.#memory.holdInput(this.#decoder.bufferedBytes);
-    if (limit === null || connection.mustWait) return;
-    const text = mqttErrors.LS_MQTT_MEMORY('was disconnected while it sent a large packet', limit);
-    const finalBytes = this.#protocol.errorPacket(REASON.quotaExceeded, {
-      reasonString: `the client ${text}`,
-    });
-    connection.end({ finalBytes, error: { code: 'LS_MQTT_MEMORY', text } });
   }
 
   /** Returns the effect of the next packet; null if it has not arrived yet. */

@@ -1,6 +1,7 @@
 /** Handles one OpenWire connection: the negotiation, the login, heartbeats and its end. Source: docs/clients/openwire.md. */
 import type { ConsumerEnd } from '../../../core/broker/index.ts';
 import {
+  commandPieces,
   encodeCommand,
   malformed,
   OpenWireDecoder,
@@ -179,7 +180,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
 
   readonly #write = (command: CommandDraft | null, size?: number): void => {
     if (command !== null && this.connection.isOpen && this.#parting?.step !== 'closed')
-      this.connection.write(encodeCommand(command, size));
+      this.connection.writePieces(commandPieces(command, size));
   };
 
   readonly #answer = (request: Request, refused: Refusal | null = null): void => {

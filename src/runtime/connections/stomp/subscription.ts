@@ -192,7 +192,9 @@ export class Subscription extends JmsConsumer {
       ack: version === '1.2' && this.terms.ack !== 'auto' ? ackId : null,
       redelivered: deliveryCount > 0 ? 'true' : null,
     };
-    client.connection.write(toStomp(jms, version, own, addresses.write, this.#host.options.messageTypes));
+    client.connection.writePieces(
+      toStomp(jms, version, own, addresses.write, this.#host.options.messageTypes),
+    );
     if (unacked === null) return;
     if (this.terms.ack === 'auto') return this.member?.acknowledge(unacked);
     const delivery = { subscription: this, unacked, ids: [ackId, messageId], isTransacted: false };

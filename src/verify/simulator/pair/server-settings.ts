@@ -52,6 +52,7 @@ export type SimServerRequest = Readonly<{
   newPair: boolean;
   leavesSlowDisk: boolean;
   capacity?: ServerSettings['capacity'];
+  deliveryBytesMax?: ServerSettings['deliveryBytesMax'];
   /** By default, all clients are anonymous. */
   access?: ServerSettings['access'] | undefined;
   virtualTopicOf?: ServerSettings['virtualTopicOf'];
@@ -76,11 +77,12 @@ export const simSettings = (
     virtualTopicOf,
     leavesSlowDisk,
     capacity,
+    deliveryBytesMax,
   }: SimServerRequest,
   program: SimProgram,
   random: Random,
 ): ServerSettings => ({
-  ...{ me, timing, mqtt, amqp, queues, plugins, virtualTopicOf, leavesSlowDisk, capacity },
+  ...{ me, timing, mqtt, amqp, queues, plugins, virtualTopicOf, leavesSlowDisk, capacity, deliveryBytesMax },
   ...program,
   /** Generated when the store is open. */
   get incarnation() {

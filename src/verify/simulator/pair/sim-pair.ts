@@ -50,6 +50,8 @@ export type SimPairOptions = Readonly<{
   leavesSlowDisk: boolean;
   /** The memory that each server has for the state. Absent: there is no limit. */
   capacities?: Partial<Record<ServerName, StateCapacity>>;
+  /** The memory for deliveries. Absent: there is no limit. */
+  deliveryBytesMax?: number;
   mqtt: MqttOptions;
   /** Null without an AMQP listener. Clients reach it with `port.connect(events, 'amqp')`. */
   amqp: AmqpOptions | null;
@@ -132,6 +134,7 @@ export class SimPair {
           virtualTopicOf: options.virtualTopicOf,
           leavesSlowDisk,
           capacity: options.capacities?.[me],
+          deliveryBytesMax: options.deliveryBytesMax,
           queues,
           forwards,
         },

@@ -1,7 +1,6 @@
 /** What an AMQP client notices of the limits, such as those for selectors, annotations and messages that it does not read. */
 import { expect, test } from 'vitest';
 import { amqp, DESCRIPTOR, encodeAmqpFrame, encodeAmqpValue } from '../../../../src/core/amqp/index.ts';
-import type { ConnectedClient } from '../../../../src/runtime/connections/amqp/connected-client.ts';
 import { defaultAmqp, defaultMqtt } from '../../../../src/verify/simulator/pair/sim-pair.ts';
 import {
   AmqpPair,
@@ -66,26 +65,17 @@ test('a quota ends only the link that passes it, and the error names the option'
   expect(client.bodies).toEqual(['small']);
 });
 
-test('unfinished messages and transactions share one limit for a connection, and one for all', async () => {
-  const pair = await AmqpPair.start({
-    amqp: { transactionSizeMax: 4_000, messageSizeMax: 4_000, unfinishedSizeMax: 6_000 },
-  });
-  const begin = async (transacted: number, unfinished: number): Promise<unknown> => {
-    const client = await pair.connect();
-    const [transactionId, handle] = [await client.declare(), await client.sender('q')];
-    client.send(handle, 'x'.repeat(transacted), { transactionId });
+test('the unfinished messages of all links of a connection have one limit', async () => {
+  const pair = await AmqpPair.start({ amqp: { transactionSizeMax: 4_000, messageSizeMax: 4_000 } });
+  const client = await pair.connect();
+  const handles = [await client.sender('q'), await client.sender('q')];
+  for (const [deliveryId, handle] of handles.entries())
     client.write(
-      { type: 'transfer', handle, deliveryId: 2, tag: Buffer.of(2), hasMore: true },
-      Buffer.alloc(unfinished),
+      { type: 'transfer', handle, deliveryId, tag: Buffer.of(deliveryId), hasMore: true },
+      Buffer.alloc(2_500),
     );
-    expect(await client.answers()).toEqual([
-      'disposition #1 txn accepted',
-      'detach h1 closed amqp:resource-limit-exceeded',
-    ]);
-    return client.last('detach').error?.description;
-  };
-  expect(await begin(3_000, 1_500)).toContain('amqp.transactionSizeMax is 4000');
-  expect(await begin(2_000, 1_500)).toContain('amqp.unfinishedSizeMax is 6000');
+  expect(await client.answers()).toEqual(['detach h1 closed amqp:resource-limit-exceeded']);
+  expect(client.last('detach').error?.description).toContain('amqp.transactionSizeMax is 4000');
 });
 
 test('a message that is too long for the selectors of its subscribers is rejected with the remedy', async () => {
@@ -145,8 +135,8 @@ test('annotations count towards the size of a transaction', async () => {
   expect([pair.said('amqp.transactionSizeMax is 5000'), pair.lengthOf('q')]).toEqual([true, 2]);
 });
 
-test('the consumers of a client that does not read hold 64 MiB, and get the rest when it reads', async () => {
-  const pair = await AmqpPair.start();
+test('the consumers of a client that does not read share one body, and all get it when it reads', async () => {
+  const pair = await AmqpPair.start({ deliveryBytesMax: 64 * MIB });
   const [producer, client] = [await pair.connect(), await pair.connect()];
   producer.send(
     await producer.sender('q'),
@@ -155,8 +145,7 @@ test('the consumers of a client that does not read hold 64 MiB, and get the rest
   await producer.answers(5_000);
   const handles: number[] = [];
   for (let n = 0; n < 12; n += 1) handles.push(await client.receiver('q', { distributionMode: 'copy' }));
-  const held = (): number =>
-    Math.max(...Array.from(pair.server.amqp.clients(), (one) => (one as ConnectedClient).unsentBytes));
+  const held = (): number => pair.server.connections.deliveryBudget.use.bytes;
   const windows = { nextIncomingId: 0, incomingWindow: 1, nextOutgoingId: 1, outgoingWindow: 1 };
   const flows = handles.map((handle) =>
     encodeAmqpFrame(0, { type: 'flow', ...windows, handle, deliveryCount: 0, credit: 1 }),
@@ -165,10 +154,11 @@ test('the consumers of a client that does not read hold 64 MiB, and get the rest
   pair.server.turns.deliver.stepsMax = Infinity;
   client.writeBytes(Buffer.concat(flows));
   await client.answers(2_000);
-  expect(Math.floor(held() / MIB)).toBe(64);
+  expect(Math.floor(held() / MIB)).toBe(8);
   client.flow(null);
   await pair.until(() => client.received.length === 12, 20_000);
-  expect([client.received.length, held()]).toEqual([12, 0]);
+  await pair.run(1_000);
+  expect([client.received.length, Math.floor(held() / MIB)]).toEqual([12, 0]);
 });
 
 test('beyond the channel-max, Qpid JMS gets the only condition that stops its failover', async () => {

@@ -1,0 +1,100 @@
+/** What is on its way to clients has one budget. Source: docs/reference/limits.md, "Memory for clients". */
+import { expect, test } from 'vitest';
+import { Broker } from '../../../src/core/broker/index.ts';
+import { DELIVERY_BYTES } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
+import { AmqpPair } from '../../support/memory/amqp-pair.ts';
+import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
+import { frame, StompClient } from '../../support/memory/stomp-client.ts';
+import * as v5 from '../v5.ts';
+
+const [BUDGET, LARGE, STALL_MS] = [4_000_000, 'x'.repeat(500_000), 60_000];
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
+const messagesOf = (client: MemoryClient): number =>
+  v5.packetsOf(client).filter(({ cmd }) => cmd === 'publish').length;
+
+async function serving() {
+  const server = new ConnectionHarness({ stallTimeout: STALL_MS }, new Broker(), {
+    deliveryBytesMax: BUDGET,
+  });
+  await server.connections.open();
+  server.proposals.commit();
+  const producer = v5.connected(server, 'producer');
+  let messageId = 0;
+  return {
+    server,
+    use: () => server.connections.deliveryBudget.use,
+    subscriber: (id: string, topic: string, isReading = false): MemoryClient =>
+      Object.assign(v5.subscribed(server, id, topic, v5.lasting(3_600)), { isReading }),
+    publish: async (topic: string, payload: string): Promise<void> => {
+      producer.send(v5.publish(topic, payload, { messageId: (messageId += 1) }));
+      server.proposals.commit();
+      await server.clock.runUntil(() => false, 300);
+    },
+  };
+}
+
+test('slow subscribers share a large body', async () => {
+  const { subscriber, publish, use } = await serving();
+  const slow = numbers(30).map((n) => subscriber(`slow-${n}`, 't'));
+  await publish('t', LARGE);
+  expect(slow.map(messagesOf)).toEqual(slow.map(() => 1));
+  expect(Math.floor(use().bytes / LARGE.length)).toBe(1);
+});
+
+test.each([
+  ['sessions', ''],
+  ['queues', '$share/g/'],
+])(
+  'large messages of different %s wait their turn, a fast client passes them, and none is dropped',
+  async (_, prefix) => {
+    const { server, subscriber, publish, use } = await serving();
+    const fast = subscriber('fast', 'fast', true);
+    await publish('fast', LARGE);
+    const slow = numbers(10).map((n) => subscriber(`slow-${n}`, `${prefix}t${n}`));
+    for (const n of numbers(10)) await publish(`t${n}`, LARGE);
+    expect([use().waiting, use().bytes < BUDGET / 2]).toEqual([8, true]);
+    await publish('fast', LARGE);
+    expect(messagesOf(fast)).toBe(2);
+    for (const client of slow) client.startReading();
+    await server.clock.runUntil(() => false, 1_000);
+    expect([slow.map(messagesOf), use().waiting, use().bytes < LARGE.length]).toEqual([
+      slow.map(() => 1),
+      0,
+      true,
+    ]);
+  },
+);
+
+test('a client that reads nothing is disconnected if others wait for its memory', async () => {
+  const { server, subscriber, publish } = await serving();
+  const stalled = numbers(2).map((n) => subscriber(`stalled-${n}`, `t${n}`));
+  for (const n of numbers(2)) await publish(`t${n}`, LARGE);
+  const waiting = subscriber('waiting', 'next', true);
+  await publish('next', LARGE);
+  expect(messagesOf(waiting)).toBe(0);
+  await server.clock.runUntil(() => false, STALL_MS + 1_000);
+  expect([stalled.map(({ isOpen }) => isOpen), messagesOf(waiting)]).toEqual([[false, false], 1]);
+});
+
+test('consumers with a large prefetch share the deliveries without an outcome, and a new one still gets some', async () => {
+  const deliveries = 200;
+  const pair = await AmqpPair.start({ deliveryBytesMax: 4 * deliveries * DELIVERY_BYTES });
+  const workers: StompClient[] = [];
+  for (const n of numbers(5)) {
+    const worker = await StompClient.connect(pair);
+    await worker.send(
+      ...numbers(300).map((m) => frame(`SEND|destination:/queue/q${n}|persistent:true`, `${m}`)),
+    );
+    await worker.send(frame(`SUBSCRIBE|id:1|destination:/queue/q${n}|ack:client|prefetch-count:0`));
+    workers.push(worker);
+  }
+  const held = workers.map(({ messages }) => messages.length);
+  expect(Math.min(...held)).toBeGreaterThan(0);
+  expect(held.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(deliveries + workers.length);
+  for (const worker of workers)
+    for (let seen = 0; seen < worker.messages.length;) {
+      seen = worker.messages.length;
+      await worker.send(worker.answer('ACK', `${seen - 1}`));
+    }
+  expect(numbers(5).map((n) => pair.lengthOf(`q${n}`))).toEqual([0, 0, 0, 0, 0]);
+});
