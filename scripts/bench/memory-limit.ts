@@ -1,10 +1,13 @@
 /** Limits the memory of a server, including its child processes and the files that it has in the system's cache. Needs root. */
 import { mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep, type Session } from './session.ts';
+import { sleep } from './session.ts';
 
 /** Returns the start of a command line. Call it before the server is created, so that the limit is removed after the server. */
-export function memoryLimit(session: Pick<Session, 'closeLater'>, mib: number): string[] {
+export function memoryLimit(
+  session: Readonly<{ closeLater: (close: () => Promise<void>) => unknown }>,
+  mib: number,
+): string[] {
   // Only version 1 of cgroups has such a line.
   const own = /:memory:(.*)/.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
   if (own === undefined) return ['systemd-run', '--scope', '--quiet', `--property=MemoryMax=${mib}M`];
