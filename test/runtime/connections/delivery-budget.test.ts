@@ -1,8 +1,9 @@
 /** What is on its way to clients has one budget. Source: docs/reference/limits.md, "Memory for clients". */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { DELIVERY_BYTES } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
+import { publish as publishOp } from '../../support/memory/broker-harness.ts';
 import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
 import { frame, StompClient } from '../../support/memory/stomp-client.ts';
 import * as v5 from '../v5.ts';
@@ -12,9 +13,9 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, n
 const messagesOf = (client: MemoryClient): number =>
   v5.packetsOf(client).filter(({ cmd }) => cmd === 'publish').length;
 
-async function serving() {
+async function serving(deliveryBytesMax = BUDGET) {
   const server = new ConnectionHarness({ stallTimeout: STALL_MS }, new Broker(), {
-    deliveryBytesMax: BUDGET,
+    deliveryBytesMax,
   });
   await server.connections.open();
   server.proposals.commit();
@@ -97,4 +98,19 @@ test('consumers with a large prefetch share the deliveries without an outcome, a
       await worker.send(worker.answer('ACK', `${seen - 1}`));
     }
   expect(numbers(5).map((n) => pair.lengthOf(`q${n}`))).toEqual([0, 0, 0, 0, 0]);
+});
+
+test('searches for retained messages count, and find all of them with a small share', async () => {
+  const { server, use } = await serving(400_000);
+  for (const n of numbers(3_000))
+    server.proposals.propose(publishOp(`r/${n}`, 'x', { isRetained: true }), null);
+  server.proposals.commit();
+  const clients = numbers(20).map((n) => v5.connected(server, `c${n}`));
+  const searches = vi.spyOn(server.broker, 'retainedAddresses');
+  for (const client of clients) client.send(v5.subscribe(1, 'r/#', { qos: 0 }));
+  server.proposals.commit();
+  expect(use().bytes).toBeGreaterThan(20 * 500 * 8);
+  await server.clock.runUntil(() => false, 5_000);
+  expect(new Set(searches.mock.calls.map(([, , countMax]) => countMax))).toEqual(new Set([500]));
+  expect([clients.map(messagesOf), use().bytes]).toEqual([clients.map(() => 3_000), 0]);
 });

@@ -33,6 +33,7 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
   #bodies: Body[] = [];
   #assignedBytes = 0;
   #smallBytes = 0;
+  #searchBytes = 0;
   #isEnded = false;
 
   constructor(deps: ConsumerAccountDeps) {
@@ -88,6 +89,13 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     this.#deps.budget.add(this, 'unsettled', DELIVERY_BYTES);
   }
 
+  /** Sets the memory of its search for retained messages. */
+  holdSearch(bytes: number): void {
+    const added = bytes - this.#searchBytes;
+    this.#searchBytes = bytes;
+    if (added > 0) this.#deps.budget.add(this, 'small', added);
+  }
+
   sentAll(): void {
     if (this.#assignedBytes + this.#smallBytes === 0) return;
     for (const body of this.#bodies) this.#deps.budget.release(body);
@@ -97,13 +105,14 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
 
   end(): void {
     this.#isEnded = true;
+    this.holdSearch(0);
     this.sentAll();
     this.#deps.budget.leave(this);
   }
 
   recount(isContended: boolean): ReturnType<Account['recount']> {
     if (isContended && this.#bodies.length > 0) this.#deps.output.onContended();
-    return { small: this.#smallBytes, unsettled: DELIVERY_BYTES * this.#unsettled };
+    return { small: this.#smallBytes + this.#searchBytes, unsettled: DELIVERY_BYTES * this.#unsettled };
   }
 
   get #unsettled(): number {

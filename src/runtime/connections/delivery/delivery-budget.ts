@@ -2,7 +2,7 @@
  * The memory for what is on its way to clients. It has three parts, so that one kind can't keep out the others:
  *
  *     large       half: large bodies that are assigned or not yet sent. Each counts once, however many clients get it
- *     small       a quarter: all other bytes that are assigned or not yet sent
+ *     small       a quarter: all other bytes that are assigned or not yet sent, and searches for retained messages
  *     unsettled   a quarter: deliveries without an outcome
  *
  * Of the last two, a client may have a share of what is still free. So slow clients get less and less, and there is always
@@ -61,9 +61,14 @@ export class DeliveryBudget {
     return { bytes: large + small + unsettled, waiting: this.#forLarge.size + this.#forUnsettled.size };
   }
 
+  /** What one client may have of the second part. */
+  get smallShare(): number {
+    return BACKLOG_SHARE * (this.#bytesMax() / 4 - this.#bytes.small);
+  }
+
   /** The most that one connection or consumer may have in small messages that are not sent yet. */
   get backlogMax(): number {
-    return Math.max(LARGE_BYTES, BACKLOG_SHARE * (this.#bytesMax() / 4 - this.#bytes.small));
+    return Math.max(LARGE_BYTES, this.smallShare);
   }
 
   /** Returns how many more deliveries a consumer with this many may get. If none, it is retried when that may have changed. */

@@ -78,6 +78,7 @@ export class Deliverer {
     };
     this.#window = context.windowOf(session, this.#windowSettings);
     this.#retainedSender = new RetainedSender({
+      memory: this.#memory,
       context,
       session,
       isRead: (through) =>

@@ -14,6 +14,7 @@ import {
   type ReplayBatch,
   type Session,
 } from '../../../core/broker/index.ts';
+import type { ConsumerAccount } from '../delivery/consumer-account.ts';
 import type { MqttContext, ReplayBatchLimits } from './context.ts';
 
 export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 1024, prefetch: 50_000 };
@@ -23,6 +24,9 @@ export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 102
  * can't wait.
  */
 export const REPLAY_PART = 1 / 4;
+
+/** The memory for each topic that a search may find: while it runs, and afterwards. */
+const TOPIC_BYTES = { searching: 24, found: 8 } as const;
 
 /**
  * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
@@ -39,6 +43,7 @@ type ReplayCursor = Readonly<{
 export type RetainedSenderDeps = Readonly<{
   context: MqttContext;
   session: Session;
+  memory: Pick<ConsumerAccount, 'holdSearch'>;
   /** Returns true if the client has space and everything below this number in its queue was sent. */
   isRead: (through: number) => boolean;
   /** Called when there is something new to deliver. */
@@ -68,6 +73,7 @@ export class RetainedSender {
   sendNext(): void {
     const { session, context, isRead } = this.#deps;
     const replay = session.replays.first;
+    if (replay === null && this.#cursor !== null) this.#forgetCursor();
     if (replay === null || this.#isStopped || this.#isRunning || !isRead(this.#queuedThrough)) return;
     if (session.isDurable && context.isThrottling()) return;
     const batch = this.#nextBatch(replay);
@@ -82,6 +88,11 @@ export class RetainedSender {
     // Let other clients have their turn before this batch is sent, unless it is being sent already, and
     // before the next batch.
     this.#cancel = context.clock.after(0, () => this.#proceed());
+  }
+
+  #forgetCursor(): void {
+    this.#cursor = null;
+    this.#deps.memory.holdSearch(0);
   }
 
   #proceed(): void {
@@ -110,7 +121,7 @@ export class RetainedSender {
     while (addresses.length < replayBatch.messages && bytes < bytesMax) {
       const address = cursor.addresses[cursor.at];
       if (address === undefined) {
-        this.#cursor = null;
+        this.#forgetCursor();
         return { filter, through, addresses, after: cursor.isComplete ? null : after };
       }
       const found = broker.retainedAt(address);
@@ -142,21 +153,23 @@ export class RetainedSender {
     const previous = this.#cursor;
     const isSame = previous?.filter === filter && previous.through === through;
     if (isSame && (previous.isComplete || previous.at < previous.addresses.length)) return previous;
-    const { broker, clock, replayBatch } = this.#deps.context;
+    const { broker, clock, replayBatch, deliveryBudget } = this.#deps.context;
+    const { memory } = this.#deps;
     this.#cursor = null;
-    const search = broker.retainedAddresses(replay, granted, replayBatch.prefetch);
+    // While many clients search, each keeps fewer topics and searches more often.
+    const share = Math.floor(deliveryBudget.smallShare / TOPIC_BYTES.searching);
+    const countMax = Math.min(replayBatch.prefetch, Math.max(share, replayBatch.messages));
+    const search = broker.retainedAddresses(replay, granted, countMax);
     this.#cancel = turnsOf(clock).start(search, (addresses) => {
-      this.#cursor = {
-        filter,
-        through,
-        addresses,
-        isComplete: addresses.length < replayBatch.prefetch,
-        at: 0,
-      };
+      this.#cursor = { filter, through, addresses, isComplete: addresses.length < countMax, at: 0 };
+      memory.holdSearch(TOPIC_BYTES.found * addresses.length);
       if (!this.#isRunning) return;
       this.#isRunning = false;
       this.#deps.onQueued();
     });
-    return this.#cursor;
+    // A short search has finished already.
+    const found = this.#cursor as ReplayCursor | null;
+    if (found === null) memory.holdSearch(TOPIC_BYTES.searching * countMax);
+    return found;
   }
 }
