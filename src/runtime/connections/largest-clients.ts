@@ -4,7 +4,7 @@ import { connectionErrors } from './errors.ts';
 import type { Holder } from './memory-budget.ts';
 
 /** A client with less would bring as much back when it reconnects. */
-const HELD_BYTES_MIN = 128 * 1024;
+const HELD_BYTES_MIN = 32 * 1024;
 
 type Pool = Readonly<{ holdings(): Iterable<readonly [Holder, number]> }>;
 

@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../base/index.ts';
 
 /** What all connections with consumers may send together, so that the acknowledgements behind their messages get through. */
-const ALLOWANCE = { bytes: 256 * 1024, ms: 100 } as const;
+const ALLOWANCE = { bytes: 256 * 1024, ms: 100, debtMax: 2 * 1024 * 1024 } as const;
 /** A burst can fill the memory between two regular measurements. */
 const TRAFFIC_BYTES = 4 * 1024 * 1024;
 
@@ -57,7 +57,7 @@ export class MemoryAlarm {
 
   readonly #renew = (): void => {
     this.#cancel = this.#clock.after(ALLOWANCE.ms, this.#renew);
-    this.#allowance = ALLOWANCE.bytes;
+    this.#allowance = Math.min(Math.max(this.#allowance, -ALLOWANCE.debtMax), 0) + ALLOWANCE.bytes;
     this.#resumeReading();
   };
 }

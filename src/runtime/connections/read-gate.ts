@@ -35,6 +35,14 @@ export class ReadGate implements PacedProducer, Uploader {
     this.resume = () => connection.read();
   }
 
+  get maySend(): boolean {
+    const { memoryAlarm } = this.#context;
+    return (
+      !memoryAlarm.isOn ||
+      (memoryAlarm.hasAllowance && (this.holder.session ?? this.#handler).isReceiver === true)
+    );
+  }
+
   get isThrottled(): boolean {
     const context = this.#context;
     if (context.memoryAlarm.isOn && this.#waitsForMemory) return true;
@@ -113,11 +121,11 @@ export class ReadGate implements PacedProducer, Uploader {
     if (this.#pace !== null) pacer.release(this.#pace);
   }
 
-  /** The message of a consumer may be in the way of its acknowledgements, and the leading upload is in the way of all others. */
+  /** The leading upload is in the way of all others. */
   get #waitsForMemory(): boolean {
-    const { memoryAlarm, uploadGate } = this.#context;
-    if (this.#handler.nextInput !== 'message' || uploadGate.isLeading(this)) return false;
-    return !memoryAlarm.hasAllowance || (this.holder.session ?? this.#handler).isReceiver !== true;
+    return (
+      this.#handler.nextInput === 'message' && !this.#context.uploadGate.isLeading(this) && !this.maySend
+    );
   }
 
   get #isBehind(): boolean {

@@ -1,7 +1,7 @@
 /**
  * Decides which large messages may go on arriving. Each upload is promised memory in growing steps, the oldest first. Without
- * a promise its connection is not read, so the bytes wait in the network. One upload at a time may always go on, so they can't
- * all be stuck halfway. Source: docs/reference/limits.md, "Memory".
+ * a promise its connection is not read, so the bytes wait in the network. One upload at a time goes on without a promise, so they
+ * can't all be stuck halfway. Source: docs/reference/limits.md, "Memory".
  */
 import type { Clock } from '../../base/index.ts';
 import type { Holder, MemoryPool } from './memory-budget.ts';
@@ -13,7 +13,13 @@ const FIRST_PROMISE_BYTES = 1024 * 1024 + FREE_BYTES;
 const POOL_PART = 0.5;
 const CHECK_MS = 20;
 
-export type Uploader = Readonly<{ holder: Holder; resume: () => void; onStall: (ms: number) => void }>;
+export type Uploader = Readonly<{
+  holder: Holder;
+  /** False during a memory alarm, unless acknowledgements may be waiting behind its message. */
+  maySend: boolean;
+  resume: () => void;
+  onStall: (ms: number) => void;
+}>;
 
 /** `progress`: when it had last grown by `FREE_BYTES`, or was held up by the server. */
 type Upload = { bytes: number; promised: number; progress: Readonly<{ at: number; bytes: number }> };
@@ -90,7 +96,7 @@ export class UploadGate {
     const fits =
       !isMemoryShort() && pool.whyNot(this.#outstanding + promised - upload.bytes, POOL_PART) === null;
     if (fits) this.#change(upload, upload.bytes, promised);
-    else this.#leading ??= uploader;
+    else if (uploader.maySend) this.#leading ??= uploader;
     return fits || this.#leading === uploader;
   }
 
@@ -110,7 +116,8 @@ export class UploadGate {
         continue;
       }
       upload.progress = { at: clock.now(), bytes: upload.bytes };
-      mayAdmit &&= this.#admit(uploader, upload);
+      if (!mayAdmit || !uploader.maySend) continue;
+      mayAdmit = this.#admit(uploader, upload);
       if (!mayAdmit) continue;
       this.#waiting.delete(uploader);
       uploader.resume();

@@ -58,3 +58,15 @@ test('an upload that holds up nobody may take its time', async () => {
   await run(10);
   expect(clients.map(v5.receivedBy)).toEqual([ACCEPTED]);
 });
+
+test("during a memory alarm, a producer's upload waits, also if it is the only one", async () => {
+  const { server, run } = await uploading(0);
+  const client = v5.connected(server, 'sender');
+  server.connections.memoryAlarm.raise();
+  client.send(PACKET.subarray(0, 2 * CHUNK_BYTES), PACKET.subarray(2 * CHUNK_BYTES));
+  await run(2 * STALL_MS);
+  expect([v5.receivedBy(client), server.memory.bytes <= 2 * CHUNK_BYTES]).toEqual([[], true]);
+  server.connections.memoryAlarm.clear();
+  await run(100);
+  expect(v5.receivedBy(client)).toEqual(ACCEPTED);
+});
