@@ -48,12 +48,15 @@ export function collectDropped(bytes: number): void {
   if (bytes >= DROPPED_BYTES_MIN) collectGarbage();
 }
 
-let gc: (() => void) | null = null;
+type Collect = (options?: Readonly<{ type: 'minor' }>) => void;
+let gc: Collect | null = null;
 
 export function collectGarbage(): void {
   if (gc === null) {
     setFlagsFromString('--expose-gc');
-    gc = runInNewContext('gc') as () => void; // The flag has added it to each new context.
+    gc = runInNewContext('gc') as Collect; // The flag has added it to each new context.
   }
   gc();
+  // Another thread frees the buffers. The next collection waits for that.
+  gc({ type: 'minor' });
 }

@@ -34,10 +34,13 @@ export class MemoryPlan {
   readonly deliveryBytesMax: number;
   /** The most that the heap and the buffers should take together, with their garbage. */
   readonly collectedBytesMax: number;
+  /** Freed memory that the allocator keeps could fill such a server. */
+  readonly isSmall: boolean;
   readonly #connectionsMax: number;
 
   constructor(limit: MemoryLimit) {
     this.limit = limit;
+    this.isSmall = limit.bytes < FULL_SIZE_FROM;
     const scale = Math.min(Math.max(limit.bytes / FULL_SIZE_FROM, SCALE_MIN), 1);
     const scaled = (bytes: number): number => Math.floor(bytes * scale);
     this.deliveryBytesMax = this.#budget('deliveries');

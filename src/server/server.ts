@@ -22,6 +22,7 @@ import {
   memoryLimit,
   memorySampler,
 } from '../io/system/index.ts';
+import { platform } from '../io/platform/index.ts';
 import { withTimeout } from '../ports/index.ts';
 import {
   RunningProfile,
@@ -158,6 +159,8 @@ class ServerProcess {
     const [clock, random] = [this.#clock, this.#random];
     const memory = new MemoryPlan(memoryLimit(profile.memory.sizeMax));
     this.#closeLater(tuneGc(clock, memory.collectedBytesMax));
+    const allocator = platform.allocator();
+    if (memory.isSmall) allocator?.releaseLargeAtOnce();
     const notice = memory.noticeFor(profile);
     if (notice !== null) log.write({ level: 'info', text: notice });
     const clients = await createClientListeners({
@@ -229,7 +232,10 @@ class ServerProcess {
       ...{ connections, clock, log },
       limit: memory.limit,
       sample: memorySampler(memory.limit),
-      collect: collectGarbage,
+      collect: () => {
+        collectGarbage();
+        allocator?.releaseFreed();
+      },
     });
     this.#closeLater(() => watch.close());
     limits.isMemoryShort = () => connections.memoryAlarm.isOn;

@@ -1,5 +1,6 @@
 /** Linux, the platform for production. */
 import { controlGroupMemory, processMemory } from './linux-memory.ts';
+import { glibcAllocator } from './linux-allocator.ts';
 import { constants, existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { isBeingWritten } from './linux-leases.ts';
@@ -39,6 +40,7 @@ export const linux: Platform = {
   mappedBytes: () =>
     Number(/^RssFile:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0) * 1024,
   unreclaimableBytes: () => processMemory(),
+  allocator: glibcAllocator,
   groupMemory: () => controlGroupMemory(),
   runnableMs: () => {
     try {

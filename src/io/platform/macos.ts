@@ -37,6 +37,7 @@ export const macos: Platform = {
   hasOpen: () => null,
   mappedBytes: () => 0,
   unreclaimableBytes: () => null,
+  allocator: () => null,
   groupMemory: () => null,
   runnableMs: () => null,
 };

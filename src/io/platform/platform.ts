@@ -109,6 +109,8 @@ export type Platform = Readonly<{
   mappedBytes: () => number;
   /** The memory of this process that the system can't reclaim; null if it does not report that. */
   unreclaimableBytes: () => number | null;
+  /** Null if the C library can't be told to return freed memory to the system. */
+  allocator: () => Allocator | null;
   /** Null if the system sets no limit for this process and its children. */
   groupMemory: () => GroupMemory | null;
   /** The time in which this thread has run or waited for a CPU; null if the system does not report it. */
@@ -117,3 +119,6 @@ export type Platform = Readonly<{
 
 /** `unreclaimable`: what the group uses now, without mapped and cached files; null if that can't be read. */
 export type GroupMemory = Readonly<{ limit: number; unreclaimable: () => number | null }>;
+
+/** `releaseLargeAtOnce`: from now on, each large buffer is returned when it is freed. `releaseFreed`: returns all that is free now. */
+export type Allocator = Readonly<{ releaseLargeAtOnce: () => void; releaseFreed: () => void }>;

@@ -78,6 +78,7 @@ export const windows: Platform = {
   hasOpen: () => null,
   mappedBytes: () => 0,
   unreclaimableBytes: () => null,
+  allocator: () => null,
   groupMemory: () => null,
   runnableMs: () => null,
 };

@@ -17,19 +17,19 @@ import type { Connections } from '../../runtime/connections/index.ts';
 import { PROGRAM } from '../memory-plan.ts';
 
 /** In parts of the limit, for the process and for the heap. V8 collects a full heap by itself. */
-const FILL = { collect: 0.65, clear: 0.75, raise: 0.85, disconnect: 0.92 } as const;
+const FILL = { clear: 0.75, raise: 0.85, disconnect: 0.92 } as const;
 /** Below this part, the heap and the buffers don't explain a full process. The allocator keeps that memory, or other processes have it. */
 const LIVE_FILL = 0.6;
 /** After such a finding, the process must grow by this part for another alarm. */
 const GROWTH = 0.02;
-/** Garbage is collected after this much growth. */
-const GARBAGE_PART = 1 / 16;
+/** While less than this is free, garbage is collected whenever the buffers have grown by a part of the limit. */
+const GARBAGE = { freeBytes: 256 * 1024 * 1024, freePart: 0.35, growthPart: 1 / 16 } as const;
 /** The part of the memory that one round of disconnects should free. */
 const FREED_PART = 1 / 16;
 /** `patience`: the time that pausing gets to help. `round`: between collections, and between disconnects, during an alarm. */
 const MS = { poll: 100, round: 500, patience: 3_000, reported: 60_000 } as const;
 /** Collections take at most this part of the time. A larger heap is left to V8, because one collection would delay the heartbeats. */
-const COLLECTION = { timePart: 1 / 5, heapBytesMax: 1024 * 1024 * 1024 } as const;
+const COLLECTION = { timePart: 1 / 2, heapBytesMax: 1024 * 1024 * 1024 } as const;
 
 export type MemoryWatchDeps = Readonly<{
   limit: MemoryLimit;
@@ -48,7 +48,7 @@ export class MemoryWatch {
   /** When each step was last in force. */
   readonly #lastAt = { pausing: -Infinity, disconnecting: -Infinity };
   #raisedAt = 0;
-  /** The last collection, the earliest time of the next one, and the least that the heap and the buffers have had since. */
+  /** The last collection, the earliest time of the next one, and the least that the buffers have had since. */
   #collected = { at: -Infinity, nextAt: -Infinity, bytes: 0 };
   /** The size of the process that no alarm could lower; 0 if there is none. */
   #keptBytes = 0;
@@ -101,10 +101,7 @@ export class MemoryWatch {
     const sample = this.#collectIfDue(this.#deps.sample());
     const { processBytes, heapBytes } = sample;
     this.#keptBytes = Math.min(this.#keptBytes, processBytes);
-    const isShort =
-      heapBytes >= FILL.raise * limit.heapBytes ||
-      processBytes >= Math.max(FILL.raise * limit.bytes, this.#keptBytes + GROWTH * limit.bytes);
-    if (this.step !== 'off' || !isShort || !connections.isOpen) return sample;
+    if (this.step !== 'off' || !this.#isShort(sample) || !connections.isOpen) return sample;
     this.step = 'pausing';
     this.#raisedAt = this.#lastAt.pausing = clock.now();
     this.#counts.alarms += 1;
@@ -116,20 +113,27 @@ export class MemoryWatch {
     return sample;
   }
 
+  #isShort({ processBytes, heapBytes }: MemorySample): boolean {
+    const { limit } = this.#deps;
+    return (
+      heapBytes >= FILL.raise * limit.heapBytes ||
+      processBytes >= Math.max(FILL.raise * limit.bytes, this.#keptBytes + GROWTH * limit.bytes)
+    );
+  }
+
   #collectIfDue(sample: MemorySample): MemorySample {
     const { limit, clock, collect } = this.#deps;
     const [{ processBytes, heapBytes, bufferBytes }, now, last] = [sample, clock.now(), this.#collected];
-    last.bytes = Math.min(last.bytes, heapBytes + bufferBytes);
+    last.bytes = Math.min(last.bytes, bufferBytes);
+    const isTight = limit.bytes - processBytes <= Math.max(GARBAGE.freeBytes, GARBAGE.freePart * limit.bytes);
     const isDue =
-      (this.step !== 'off' && now - last.at >= MS.round) ||
-      (this.step === 'off' && heapBytes >= FILL.raise * limit.heapBytes) ||
-      (processBytes >= FILL.collect * limit.bytes &&
-        heapBytes + bufferBytes - last.bytes >= GARBAGE_PART * limit.bytes);
+      (isTight && bufferBytes - last.bytes >= GARBAGE.growthPart * limit.bytes) ||
+      (this.step === 'off' ? this.#isShort(sample) : now - last.at >= MS.round);
     if (!isDue || now < last.nextAt || heapBytes > COLLECTION.heapBytesMax) return sample;
     collect();
     const after = this.#deps.sample();
     const nextAt = now + (clock.now() - now) / COLLECTION.timePart;
-    this.#collected = { at: now, nextAt, bytes: after.heapBytes + after.bufferBytes };
+    this.#collected = { at: now, nextAt, bytes: after.bufferBytes };
     return after;
   }
 
