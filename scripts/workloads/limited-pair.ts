@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { JMS_PROTOCOLS, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { JMS_PROTOCOLS, SERVERS, type AlarmStep, type ServerName } from '../../src/base/index.ts';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { PairUnderTest, type ServerUnderTest } from '../../test/support/processes/pair.ts';
@@ -40,7 +40,6 @@ export class LimitedPair {
   readonly #firstPort: number;
   readonly #closings: (() => unknown)[] = [];
   readonly #planned = new Set<ServerUnderTest>();
-  readonly #alarms = new Map<ServerUnderTest, number>();
   readonly #sampler = setInterval(() => this.#sample(), 50);
   #isClosed = false;
 
@@ -74,9 +73,14 @@ export class LimitedPair {
     );
   }
 
-  /** How often the servers had raised the memory alarm at the last `readAlarms`. */
-  get alarms(): number {
-    return [...this.#alarms.values()].reduce((sum, count) => sum + count, 0);
+  /** The highest step of the memory alarm that a server has reached. */
+  get alarm(): AlarmStep {
+    const log = this.pair.transcript();
+    return log.includes('LS_MEMORY_DISCONNECTED')
+      ? 'disconnecting'
+      : log.includes('LS_MEMORY_ALARM')
+        ? 'pausing'
+        : 'off';
   }
 
   port(listener: string, name: ServerName): number {
@@ -92,7 +96,6 @@ export class LimitedPair {
   }
 
   async takeOver(kind: 'kill' | 'switchover'): Promise<void> {
-    await this.readAlarms();
     if (kind === 'switchover') {
       const result = await this.pair.client(this.active).post('/switchover', { why: 'a workload' });
       if (result.kind !== 'done') throw new Error(`the switchover was refused: ${result.why}`);
@@ -103,23 +106,6 @@ export class LimitedPair {
     server.kill('SIGKILL');
     await server.ended;
     if (!this.#isClosed) this.#start(server.name);
-  }
-
-  async readAlarms(): Promise<void> {
-    const request = { method: 'GET', path: '/metrics', query: {}, isText: true };
-    for (const name of SERVERS) {
-      const server = this.pair.server(name);
-      const metrics = await this.pair
-        .client(name)
-        .proxy(request, null)
-        .catch(() => null);
-      if (typeof metrics !== 'string') continue;
-      const counts = [...metrics.matchAll(/^lockstep_memory_alarms_total(?:\{.*\})? (\d+)/gm)];
-      this.#alarms.set(
-        server,
-        counts.reduce((sum, [, count]) => sum + Number(count), 0),
-      );
-    }
   }
 
   async close(): Promise<void> {

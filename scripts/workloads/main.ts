@@ -58,10 +58,10 @@ async function runAll(): Promise<number> {
     const pair = await LimitedPair.start(options);
     const { failure, log } = await runWorkload(workload, pair).finally(() => pair.close());
     const { primary, secondary } = pair.peakMib;
-    const figures = `${primary} and ${secondary} MiB, ${pair.alarms > 0 ? `${pair.alarms} × alarm` : 'no alarm'}, ${secondsSince(from)} s`;
+    const figures = `${primary} and ${secondary} MiB, alarm ${pair.alarm}, ${secondsSince(from)} s`;
     console.log(`${seed}  ${failure === null ? 'passed' : 'FAILED'}  ${workloadText(workload)}: ${figures}`);
     done += 1;
-    if (pair.alarms > 0) alarmed += 1;
+    if (pair.alarm !== 'off') alarmed += 1;
     if (failure === null) continue;
     failed.push(seed);
     console.log(`   ${failure}\n   Log: ${keep(seed, log)}\n   Repeat it: ${repeatCommand(seed)}`);

@@ -20,7 +20,6 @@ export async function runWorkload(workload: Workload, pair: LimitedPair): Promis
   const traffic = new Traffic(workload, pair);
   const error = await new Run(workload, pair, traffic).run().then(() => null, errorText);
   traffic.stop();
-  await pair.readAlarms();
   const failure = pair.ends.length > 0 ? pair.ends.join(', and ') : error;
   const interruptions = [...traffic.interruptions].map(([why, count]) => `${count} × ${why}`);
   return {
