@@ -99,7 +99,8 @@ export class ForwardIntake implements Intake, BrokerPlugin {
       yield;
     }
     if (ready.length === 0) this.#isBusy = false;
-    else if (context.isOverloaded() || context.isDraining()) this.#checkAfter(PAUSE_MS);
+    else if (context.isOverloaded() || context.isDraining() || context.memoryAlarm.isOn)
+      this.#checkAfter(PAUSE_MS);
     else this.#commit(ready);
   }
 
