@@ -19,7 +19,12 @@ const MIB = 1024 * 1024;
 const authority = newAuthority('workloads');
 export const TRUST = createSecureContext({ ca: authority.certificate });
 
-export type PairOptions = Readonly<{ memoryMib: number; sets: readonly string[] }>;
+/** `programs`: for a server of another release. */
+export type PairOptions = Readonly<{
+  memoryMib: number;
+  sets: readonly string[];
+  programs?: Partial<Record<ServerName, string>>;
+}>;
 
 /** Returns 0 if the file or the number is missing. */
 function numberIn(file: string, pattern: RegExp): number {
@@ -43,7 +48,7 @@ export class LimitedPair {
   readonly #sampler = setInterval(() => this.#sample(), 50);
   #isClosed = false;
 
-  private constructor(pair: PairUnderTest, firstPort: number, { memoryMib, sets }: PairOptions) {
+  private constructor(pair: PairUnderTest, firstPort: number, { memoryMib, sets, programs }: PairOptions) {
     this.pair = pair;
     this.#firstPort = firstPort;
     const { certificate, key } = serverCertificate(authority, 'both', ['127.0.0.1']);
@@ -52,7 +57,8 @@ export class LimitedPair {
     writeFileSync(keyFile, key, { mode: 0o600 });
     for (const name of SERVERS) {
       const command = memoryLimit({ closeLater: (close) => this.#closings.push(close) }, memoryMib);
-      pair.hosts[name] = { ...pair.hosts[name], command, environment: { LOCKSTEP_WARM_UP: 'no' } };
+      const main = programs?.[name] ?? pair.hosts[name].main;
+      pair.hosts[name] = { ...pair.hosts[name], main, command, environment: { LOCKSTEP_WARM_UP: 'no' } };
       pair.serverSettings[name].push(
         ...LISTENERS.flatMap((kind) => [
           `listeners.${kind}.enabled=true`,
