@@ -21,8 +21,8 @@ export type Uploader = Readonly<{
   onStall: (ms: number) => void;
 }>;
 
-/** `progress`: when it had last grown by `FREE_BYTES`, or was held up by the server. */
-type Upload = { bytes: number; promised: number; progress: Readonly<{ at: number; bytes: number }> };
+/** `progress`: when it had last grown by `FREE_BYTES`, or was waiting for memory. Null while the server holds it up otherwise. */
+type Upload = { bytes: number; promised: number; progress: Readonly<{ at: number; bytes: number }> | null };
 
 export type UploadGateDeps = Readonly<{
   pool: MemoryPool;
@@ -62,11 +62,12 @@ export class UploadGate {
       this.end(uploader);
     const known = this.#uploads.get(uploader);
     if (bytes <= FREE_BYTES || (known === undefined && !needsMore)) return true;
-    const upload = known ?? { bytes: 0, promised: 0, progress: { at: 0, bytes: 0 } };
+    const upload = known ?? { bytes: 0, promised: 0, progress: null };
     this.#uploads.set(uploader, upload);
     pool.add(uploader.holder, bytes - upload.bytes);
     this.#change(upload, bytes, upload.promised);
-    if (!needsMore || bytes >= upload.progress.bytes + FREE_BYTES)
+    if (!needsMore) upload.progress = null;
+    else if (upload.progress === null || bytes >= upload.progress.bytes + FREE_BYTES)
       upload.progress = { at: clock.now(), bytes };
     if (!needsMore || bytes < upload.promised || this.#leading === uploader) return true;
     if (this.#waiting.size === 0 && this.#admit(uploader, upload)) return true;
@@ -111,8 +112,9 @@ export class UploadGate {
     let mayAdmit = true;
     for (const [uploader, upload] of [...this.#uploads]) {
       if (!this.#waiting.has(uploader)) {
-        const isStalled = this.#waiting.size > 0 && clock.now() - upload.progress.at >= options.stallTimeout;
-        if (isStalled) uploader.onStall(options.stallTimeout);
+        const stalledMs = upload.progress === null ? 0 : clock.now() - upload.progress.at;
+        if (this.#waiting.size > 0 && stalledMs >= options.stallTimeout)
+          uploader.onStall(options.stallTimeout);
         continue;
       }
       upload.progress = { at: clock.now(), bytes: upload.bytes };

@@ -70,3 +70,14 @@ test("during a memory alarm, a producer's upload waits, also if it is the only o
   await run(100);
   expect(v5.receivedBy(client)).toEqual(ACCEPTED);
 });
+
+test('an upload that the server holds up is not ended for its lack of progress', async () => {
+  const { server, clients, run } = await uploading(4);
+  server.proposals.isDiskBehind = true;
+  clients.forEach(finish);
+  await run(2 * STALL_MS);
+  server.proposals.isDiskBehind = false;
+  server.connections.checkBackpressure();
+  await run(1_000);
+  expect(clients.map(v5.receivedBy)).toEqual(clients.map(() => ACCEPTED));
+});
