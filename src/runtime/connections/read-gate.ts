@@ -14,6 +14,8 @@ const CONGESTION_BYTES = 1024;
 
 export class ReadGate implements PacedProducer, Uploader {
   receivedBytes = 0;
+  /** The server has closed its side, and collects the last sends before a switchover. They would otherwise be lost. */
+  isCollecting = false;
   readonly holder: Connection;
   readonly resume: () => void;
   readonly #context: ConnectionContext;
@@ -39,6 +41,7 @@ export class ReadGate implements PacedProducer, Uploader {
     const { memoryAlarm } = this.#context;
     return (
       !memoryAlarm.isOn ||
+      this.isCollecting ||
       (memoryAlarm.hasAllowance && (this.holder.session ?? this.#handler).isReceiver === true)
     );
   }

@@ -282,6 +282,7 @@ export class StreamConnection implements Connection {
   }
 
   endStream(): void {
+    this.#gate.isCollecting = this.#isOpen;
     if (!this.#isClosed) this.#stream.end();
   }
 

@@ -193,6 +193,19 @@ test.each(['switchover', 'stop'] as const)(
   },
 );
 
+test('a switchover during a memory alarm stores the sends that the alarm has held up', async () => {
+  const { pair, client } = await connected();
+  pair.server.connections.memoryAlarm.raise();
+  await pair.run(10);
+  const { producerId } = client.message('q', '');
+  client.write({ kind: 'ProducerInfo', producerId });
+  for (const text of ['a', 'b'.repeat(200_000), 'c']) client.write(client.message('q', text));
+  await pair.run(400);
+  expect(pair.lengthOf('q') ?? 0).toBe(0);
+  await pair.takeOver('switchover');
+  expect(pair.lengthOf('q')).toBe(3);
+});
+
 test('a client that is sent away meanwhile gets no answer on a new connection, and its messages have not failed', async () => {
   const { pair, client } = await connected();
   await client.request({ kind: 'ProducerInfo', producerId: { ...client.consumerId, kind: 'ProducerId' } });
