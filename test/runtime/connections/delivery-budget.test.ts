@@ -26,10 +26,10 @@ async function serving(deliveryBytesMax = BUDGET) {
     use: () => server.connections.deliveryBudget.use,
     subscriber: (id: string, topic: string, isReading = false): MemoryClient =>
       Object.assign(v5.subscribed(server, id, topic, v5.lasting(3_600)), { isReading }),
-    publish: async (topic: string, payload: string): Promise<void> => {
+    publish: async (topic: string, payload: string, ms = 300): Promise<void> => {
       producer.send(v5.publish(topic, payload, { messageId: (messageId += 1) }));
       server.proposals.commit();
-      await server.clock.runUntil(() => false, 300);
+      await server.clock.runUntil(() => false, ms);
     },
   };
 }
@@ -65,6 +65,23 @@ test.each([
     ]);
   },
 );
+
+test('a new client gets a large message while fast clients are busy all the time', async () => {
+  const { subscriber, publish } = await serving();
+  const fast = numbers(3).map((n) => subscriber(`fast-${n}`, `t${n}`, true));
+  for (const n of numbers(3)) await publish(`t${n}`, LARGE);
+  const sendNext = async (n: number): Promise<void> => {
+    const client = fast[n % 3];
+    client?.startReading();
+    if (client !== undefined) client.isReading = false;
+    await publish(`t${n % 3}`, LARGE);
+  };
+  for (const n of numbers(3)) await sendNext(n);
+  const late = subscriber('late', 'late', true);
+  await publish('late', LARGE, 0);
+  for (const n of numbers(15)) await sendNext(n);
+  expect([fast.map(messagesOf), messagesOf(late)]).toEqual([[7, 7, 7], 1]);
+});
 
 test('a client that reads nothing is disconnected if others wait for its memory', async () => {
   const { server, subscriber, publish } = await serving();

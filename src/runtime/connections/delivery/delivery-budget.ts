@@ -30,6 +30,7 @@ export interface Account {
   readonly holder: Holder;
   /** Its part of the large bodies. */
   readonly largeBytes: number;
+  readonly isFast: boolean;
   /** Releases the bodies that it has sent, and returns what else it holds. `isContended`: others wait for large bodies. */
   recount(isContended: boolean): Readonly<{ small: number; unsettled: number }>;
 }
@@ -47,6 +48,8 @@ export class DeliveryBudget {
   readonly #forLarge = new Map<Waiter, Body>();
   readonly #forUnsettled = new Set<Waiter>();
   readonly #bytes = { large: 0, small: 0, unsettled: 0 };
+  /** The part of the large bodies that fast clients had at the last recount. */
+  #fastBytes = 0;
   #addedBytes = 0;
   #timer: Readonly<{ ms: number; cancel: Cancel }> | null = null;
 
@@ -84,7 +87,7 @@ export class DeliveryBudget {
   /** Returns true if the consumer may take this large body now. Otherwise it is retried in its turn. */
   admits(waiter: Waiter, body: Body): boolean {
     const isNext = waiter.hasTurn || this.#forLarge.size === 0;
-    if (this.#mayPass(waiter, body) || (isNext && this.#hasSpace(SLOW_PART))) {
+    if (this.#mayPass(waiter, body) || (isNext && this.#hasSlowSpace())) {
       waiter.hasTurn = false;
       this.#forLarge.delete(waiter);
       return true;
@@ -142,21 +145,30 @@ export class DeliveryBudget {
 
   /** A fast client does not wait behind slow ones, and a body that is held costs nothing more. */
   #mayPass({ isFast }: Waiter, { holders }: Body): boolean {
-    return (isFast || holders > 0) && this.#hasSpace(1);
+    return (isFast || holders > 0) && this.#hasSpace();
   }
 
-  #hasSpace(part: number, promised = 0): boolean {
+  #hasSpace(promised = 0): boolean {
     const bytes = this.#bytes.large + promised;
-    return bytes === 0 || bytes < (part * this.#bytesMax()) / 2;
+    return bytes === 0 || bytes < this.#bytesMax() / 2;
+  }
+
+  /** The bodies of fast clients don't count towards `SLOW_PART`, because they could keep it full permanently. */
+  #hasSlowSpace(promised = 0): boolean {
+    const bytes = this.#bytes.large + promised - this.#fastBytes;
+    return this.#hasSpace(promised) && (bytes <= 0 || bytes < (SLOW_PART * this.#bytesMax()) / 2);
   }
 
   #recount(): void {
     const total = { small: 0, unsettled: 0 };
+    this.#fastBytes = 0;
     for (const account of this.#accounts) {
       const { small, unsettled } = account.recount(this.#forLarge.size > 0);
       total.small += small;
       total.unsettled += unsettled;
-      if (small + unsettled + account.largeBytes === 0) this.#accounts.delete(account);
+      const { largeBytes, isFast } = account;
+      if (isFast) this.#fastBytes += largeBytes;
+      if (small + unsettled + largeBytes === 0) this.#accounts.delete(account);
     }
     Object.assign(this.#bytes, total);
     this.#addedBytes = 0;
@@ -176,7 +188,7 @@ export class DeliveryBudget {
     let promised = 0;
     for (const [waiter, body] of this.#forLarge) {
       if (!this.#mayPass(waiter, body)) {
-        if (!this.#hasSpace(SLOW_PART, promised)) continue;
+        if (!this.#hasSlowSpace(promised)) continue;
         waiter.hasTurn = true;
         promised += body.bytes;
       }
