@@ -116,6 +116,11 @@ export abstract class JmsConsumer implements Link {
     return this.credit > 0;
   }
 
+  /** Returns how many deliveries the client's library needs before it acknowledges any. Called while memory allows no more. */
+  protected batchSize(): number {
+    return 0;
+  }
+
   /** See `Consumer.takesDirect`. */
   protected get takesDirect(): boolean {
     return !this.client.hasUsedTransactions;
@@ -217,9 +222,14 @@ export abstract class JmsConsumer implements Link {
     return this.isDraining && (this.options.mode !== 'browse' || this.unsettled >= UNSETTLED_MAX);
   }
 
+  /** Waiting for memory would not end before the batch is complete. A memory alarm ends without it. */
+  #restOfBatch(): number {
+    return this.client.context.memoryAlarm.isOn ? 0 : Math.max(this.batchSize() - this.unsettled, 0);
+  }
+
   #usableCredit(): number {
     if (!this.canSend) return 0;
-    const free = Math.min(UNSETTLED_MAX - this.unsettled, this.#memory.credit);
+    const free = Math.min(UNSETTLED_MAX - this.unsettled, this.#memory.credit || this.#restOfBatch());
     this.isAtUnsettledMax = free <= 0;
     if (!this.client.connection.isBacklogged) return Math.min(this.credit, free);
     this.client.schedule(this);

@@ -32,6 +32,7 @@ import { FAILURES } from '../jms/xa-errors.ts';
 import { annotationsFor, causeIn, failedIn, reasonFor } from './dead-letters.ts';
 import { Deliveries, type Delivery } from './deliveries.ts';
 import type { OpenWireHost } from './host.ts';
+import { LazyAcks } from './lazy-acks.ts';
 import { PrefetchLimit } from './prefetch-limit.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 import { isRepeat, Repeats } from './repeats.ts';
@@ -79,6 +80,7 @@ export class Consumer extends JmsConsumer {
   readonly #groups = new Set<string>();
   readonly #repeats: Repeats;
   readonly #window: PrefetchWindow;
+  readonly #lazyAcks: LazyAcks;
   /** The queue's `prefetchMax` when the consumer was opened; Infinity if none applies. */
   readonly #prefetchMax: number;
   /** Null if `#prefetchMax` can't stop the consumer. */
@@ -118,6 +120,7 @@ export class Consumer extends JmsConsumer {
     this.#info = info;
     this.#events = events;
     this.#prefetch = info.prefetch;
+    this.#lazyAcks = new LazyAcks(host.client.context.clock, info);
     // Clients that acknowledge lazily would wait for ever for the rest of their own prefetch.
     const isLazy = isBrowser || info.optimizesAcks || host.isBridge || destination.kind === 'topic';
     const limited = isLazy ? null : node.handle;
@@ -166,6 +169,7 @@ export class Consumer extends JmsConsumer {
     if (this.#mayAnswerRepeat(ack)) ack = { ...ack, ackType: ACK.delivered };
     this.client.schedule(this);
     this.#repeats.observe(ack);
+    this.#lazyAcks.onAck(ack, this.#prefetch);
     if (this.member !== null) this.#limit?.onAck(ack);
     if (ENDS_UNREPORTED.includes(ack.ackType)) this.#unreported = 0;
     if (ack.ackType === ACK.delivered || this.#info.isBrowser) {
@@ -277,6 +281,10 @@ export class Consumer extends JmsConsumer {
     const { switchover, replay } = this.#host;
     const { onReady } = this.options;
     return !switchover.holds(onReady) && !replay.holds(onReady) && this.credit > 0;
+  }
+
+  protected override batchSize(): number {
+    return this.#lazyAcks.batchSize(this.#prefetch);
   }
 
   protected get unsettled(): number {
