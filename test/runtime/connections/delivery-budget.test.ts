@@ -5,6 +5,7 @@ import { DELIVERY_BYTES } from '../../../src/runtime/connections/delivery/delive
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { publish as publishOp } from '../../support/memory/broker-harness.ts';
 import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
+import { OpenWireClient } from '../../support/memory/openwire-client.ts';
 import { frame, StompClient } from '../../support/memory/stomp-client.ts';
 import * as v5 from '../v5.ts';
 
@@ -130,4 +131,16 @@ test('searches for retained messages count, and find all of them with a small sh
   await server.clock.runUntil(() => false, 5_000);
   expect(new Set(searches.mock.calls.map(([, , countMax]) => countMax))).toEqual(new Set([500]));
   expect([clients.map(messagesOf), use().bytes]).toEqual([clients.map(() => 3_000), 0]);
+});
+
+test('a pull on an idle server does not find its queue empty because of a message that was sent already', async () => {
+  const pair = await AmqpPair.start({ deliveryBytesMax: BUDGET });
+  const client = await OpenWireClient.connect(pair);
+  for (const text of ['a', 'b', 'c']) await client.request(client.message('q', text.repeat(BUDGET / 4)));
+  await client.consume('q', { prefetch: 0 });
+  for (const count of [1, 2, 3]) {
+    client.write({ kind: 'MessagePull', consumerId: client.consumerId, timeout: -1 });
+    await pair.until(() => client.dispatches.length === count, 1_000);
+  }
+  expect(client.texts.map((text) => text[0])).toEqual(['a', 'b', 'c']);
 });

@@ -86,6 +86,8 @@ export class DeliveryBudget {
 
   /** Returns true if the consumer may take this large body now. Otherwise it is retried in its turn. */
   admits(waiter: Waiter, body: Body): boolean {
+    // Bodies that were sent count until a recount, which is frequent only while consumers wait.
+    if (this.#forLarge.size === 0 && !this.#mayPass(waiter, body) && !this.#hasSlowSpace()) this.#recount();
     const isNext = waiter.hasTurn || this.#forLarge.size === 0;
     if (this.#mayPass(waiter, body) || (isNext && this.#hasSlowSpace())) {
       waiter.hasTurn = false;
