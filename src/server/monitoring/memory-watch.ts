@@ -28,8 +28,11 @@ const GARBAGE = { freeBytes: 256 * 1024 * 1024, freePart: 0.35, growthPart: 1 / 
 const FREED_PART = 1 / 16;
 /** `patience`: the time that pausing gets to help. `round`: between collections, and between disconnects, during an alarm. */
 const MS = { poll: 100, round: 500, patience: 3_000, reported: 60_000 } as const;
-/** Collections take at most this part of the time. A larger heap is left to V8, because one collection would delay the heartbeats. */
-const COLLECTION = { timePart: 1 / 2, heapBytesMax: 1024 * 1024 * 1024 } as const;
+/**
+ * Collections take at most this part of the time. A larger heap is left to V8, because one collection would delay the heartbeats.
+ * But V8 does not collect a heap that has stopped growing, so one that keeps an alarm on is collected every `largeMs`.
+ */
+const COLLECTION = { timePart: 1 / 2, heapBytesMax: 1024 * 1024 * 1024, largeMs: 60_000 } as const;
 
 export type MemoryWatchDeps = Readonly<{
   limit: MemoryLimit;
@@ -129,7 +132,11 @@ export class MemoryWatch {
     const isDue =
       (isTight && bufferBytes - last.bytes >= GARBAGE.growthPart * limit.bytes) ||
       (this.step === 'off' ? this.#isShort(sample) : now - last.at >= MS.round);
-    if (!isDue || now < last.nextAt || heapBytes > COLLECTION.heapBytesMax) return sample;
+    const keepsAlarmOn =
+      this.step !== 'off' && now - this.#raisedAt >= MS.patience && heapBytes >= FILL.raise * limit.heapBytes;
+    const isAllowed =
+      heapBytes <= COLLECTION.heapBytesMax || (keepsAlarmOn && now - last.at >= COLLECTION.largeMs);
+    if (!isDue || now < last.nextAt || !isAllowed) return sample;
     collect();
     const after = this.#deps.sample();
     const nextAt = now + (clock.now() - now) / COLLECTION.timePart;

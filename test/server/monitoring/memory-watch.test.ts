@@ -6,19 +6,27 @@ import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 
 const MIB = 1024 * 1024;
 
-/** The server has 1,000 MiB, and a heap of 500. All sizes are in MiB. */
-function watching() {
+/** The server has 1,000 MiB, and a heap of 500. All sizes are in MiB, unless `unit` is larger. */
+function watching(unit = MIB) {
   const clock = new SimClock();
-  const state = { heap: 50, buffers: 0, garbage: 0, kept: 100, largeClients: 0, isOpen: true };
+  const state = {
+    heap: 50,
+    heapGarbage: 0,
+    buffers: 0,
+    garbage: 0,
+    kept: 100,
+    largeClients: 0,
+    isOpen: true,
+  };
   const memoryAlarm = new MemoryAlarm(clock, () => undefined);
   const watch = new MemoryWatch({
-    limit: { bytes: 1_000 * MIB, heapBytes: 500 * MIB, source: 'machine' },
+    limit: { bytes: 1_000 * unit, heapBytes: 500 * unit, source: 'machine' },
     sample: () => ({
-      heapBytes: state.heap * MIB,
-      bufferBytes: (state.buffers + state.garbage) * MIB,
-      processBytes: (state.heap + state.buffers + state.garbage + state.kept) * MIB,
+      heapBytes: (state.heap + state.heapGarbage) * unit,
+      bufferBytes: (state.buffers + state.garbage) * unit,
+      processBytes: (state.heap + state.heapGarbage + state.buffers + state.garbage + state.kept) * unit,
     }),
-    collect: () => void (state.garbage = 0),
+    collect: () => void (state.garbage = state.heapGarbage = 0),
     connections: {
       memoryAlarm,
       get isOpen() {
@@ -75,6 +83,12 @@ test('memory that the allocator keeps ends the alarm without a disconnect, until
   expect(await after(200, { kept: 810, largeClients: 1 })).toBe('pausing');
   expect([await after(10_000), watch.report()]).toMatchObject(['off', { alarms: 1, disconnects: 0 }]);
   expect(await after(200, { buffers: 30 })).toBe('pausing');
+});
+
+test('garbage in a large heap ends its alarm, and disconnects no client', async () => {
+  const { watch, after } = watching(8 * MIB);
+  expect(await after(200, { heapGarbage: 380, largeClients: 1 })).toBe('pausing');
+  expect([await after(4_000), watch.report().disconnects]).toEqual(['off', 0]);
 });
 
 test('a burst of traffic is measured before the next poll', () => {
