@@ -84,6 +84,16 @@ test('a new client gets a large message while fast clients are busy all the time
   expect([fast.map(messagesOf), messagesOf(late)]).toEqual([[7, 7, 7], 1]);
 });
 
+test('a member of a group that waits for a large message still gets those with QoS 0', async () => {
+  const { server, subscriber, publish, use } = await serving();
+  for (const n of numbers(2)) subscriber(`slow-${n}`, `t${n}`);
+  const member = subscriber('member', '$share/g/work', true);
+  for (const topic of ['t0', 't1', 'work']) await publish(topic, LARGE);
+  v5.connected(server, 'sensor').send(v5.publish('work', 'small'));
+  await server.clock.runUntil(() => false, 300);
+  expect([use().waiting, messagesOf(member)]).toEqual([1, 1]);
+});
+
 test('a client that reads nothing is disconnected if others wait for its memory', async () => {
   const { server, subscriber, publish } = await serving();
   const stalled = numbers(2).map((n) => subscriber(`stalled-${n}`, `t${n}`));

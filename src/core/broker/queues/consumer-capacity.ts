@@ -50,6 +50,8 @@ export interface Consumer {
   /** Returns true if it may get messages that are not stored: see direct-deliveries.ts. */
   takesDirect?: (() => boolean) | undefined;
   readonly memory?: DeliveryMemory;
+  /** Replaces `hasCapacity(0)` for a message that is not queued. It can't wait for `memory`, so it would be dropped. */
+  takesTransient?(): boolean;
   /**
    * Returns true if a message with this QoS could be sent immediately. The client must be reading and have no queued
    * messages of its own. With QoS 1 and 2, its window must also have capacity and a free number. After returning

@@ -93,6 +93,9 @@ export interface DispatcherContext extends DropContext, SelectionContext {
 /** The member whose turn it is, and what it gets. */
 type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
 
+const takesTransient = (consumer: Consumer): boolean =>
+  consumer.takesTransient?.() ?? consumer.hasCapacity(0);
+
 export class Dispatcher implements DeliveryOwner {
   readonly counters = new QueueCounters();
   readonly #group: DispatchableGroup;
@@ -435,14 +438,14 @@ export class Dispatcher implements DeliveryOwner {
   dispatchTransient(message: Message): void {
     for (const [member, consumer] of this.#members.all) {
       const delivery = deliveryOf({ message, qos: 0 }, this.#group.subscriptionOf(member));
-      if (!consumer.hasCapacity(0) || !consumer.fits(delivery)) continue;
+      if (!takesTransient(consumer) || !consumer.fits(delivery)) continue;
       this.#members.all.delete(member);
       this.#members.all.set(member, consumer);
       member.sendTransient(delivery);
       return this.#context.ready(member);
     }
     if (this.#members.all.size === 0 || temporaryNameIn(message.address) !== null) return;
-    const isRead = [...this.#members.all.values()].every((consumer) => consumer.hasCapacity(0));
+    const isRead = [...this.#members.all.values()].every(takesTransient);
     this.#context.clientDrops.count(isRead ? 'tooLarge' : 'backlog', 1);
   }
 

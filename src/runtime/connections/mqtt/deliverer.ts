@@ -98,7 +98,8 @@ export class Deliverer {
     const { context, encoder } = this.#deps;
     for (const packetId of this.#window.releasing()) this.#write(encoder.pubrel(packetId, true));
     context.broker.groupDispatch.consume(this.session, {
-      hasCapacity: (granted) => this.#hasCapacity(granted),
+      hasCapacity: (granted) => this.#hasCapacity(granted) && !this.#memory.isFull && this.#memory.credit > 0,
+      takesTransient: () => this.#hasCapacity(0),
       obeysPrefetchMax: true,
       memory: this.#memory,
       progress: () => ({
@@ -232,7 +233,6 @@ export class Deliverer {
     const { groupDeliveries } = this.session;
     if (!this.#deps.connection.isOpen || this.#deps.connection.isBacklogged || groupDeliveries === null)
       return false;
-    if (this.#memory.isFull || this.#memory.credit === 0) return false;
     return granted === 0 ? groupDeliveries.pending < this.#inFlightMax : this.#window.hasCapacity();
   }
 
