@@ -93,6 +93,24 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
+    condition: 'a server has less than 2 GiB, and thousands of clients',
+    todo: 'Check its [limit on connections](../reference/limits.md#memory), which now follows the memory. Add memory, or write `mqtt.connectionsMax` in both profiles.',
+    concerns: null,
+  },
+  {
+    when: 'before',
+    condition: 'programs receive thousands of messages before they acknowledge or commit any',
+    todo: 'Check that their batches fit the [memory for deliveries](../reference/limits.md#memory-for-clients), and add memory if not. **Otherwise, they wait for the rest of a batch.**',
+    concerns: null,
+  },
+  {
+    when: 'before',
+    condition: 'a server has less than 4 GiB, and slow subscribers without durable sessions',
+    todo: 'Write `mqtt.localQueuesSizeMax` in both profiles if they need more than a sixteenth of the memory. They had twice as much.',
+    concerns: null,
+  },
+  {
+    when: 'before',
     condition: 'senders set `JMSXUserID` themselves, or subscribers must not see who has published',
     todo: 'Write `access.jmsxUserId: sender` in both profiles. It is now their login, which MQTT 5 subscribers get as a user property.',
     concerns: getsDefault('access.jmsxUserId'),

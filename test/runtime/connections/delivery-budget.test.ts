@@ -1,7 +1,9 @@
 /** What is on its way to clients has one budget. Source: docs/reference/limits.md, "Memory for clients". */
 import { expect, test, vi } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { DELIVERY_BYTES } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
+import { ConsumerAccount } from '../../../src/runtime/connections/delivery/consumer-account.ts';
+import { DELIVERY_BYTES, DeliveryBudget } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { publish as publishOp } from '../../support/memory/broker-harness.ts';
 import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
@@ -119,7 +121,7 @@ test('consumers with a large prefetch share the deliveries without an outcome, a
   }
   const held = workers.map(({ messages }) => messages.length);
   expect(Math.min(...held)).toBeGreaterThan(0);
-  expect(held.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(deliveries + workers.length);
+  expect(held.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(2 * deliveries + workers.length);
   for (const worker of workers)
     for (let seen = 0; seen < worker.messages.length;) {
       seen = worker.messages.length;
@@ -153,4 +155,17 @@ test('a pull on an idle server does not find its queue empty because of a messag
     await pair.until(() => client.dispatches.length === count, 1_000);
   }
   expect(client.texts.map((text) => text[0])).toEqual(['a', 'b', 'c']);
+});
+
+test("consumers that never acknowledge don't take the batch of a program that commits every 500 messages", () => {
+  const budget = new DeliveryBudget(new SimClock(), () => 64 * 1024 * 1024);
+  const take = (wanted: number): number => {
+    let unsettled = 0;
+    const output = { holder: null, isFast: false, onContended: () => undefined };
+    const account = new ConsumerAccount({ budget, output, unsettled: () => unsettled });
+    for (; unsettled < wanted && account.credit > 0; account.lent()) unsettled += 1;
+    return unsettled;
+  };
+  expect(numbers(5).map(() => take(100_000) < 16_000)).toEqual(numbers(5).map(() => true));
+  expect(numbers(20).map(() => take(500))).toEqual(numbers(20).map(() => 500));
 });

@@ -21,6 +21,8 @@ export const DELIVERY_BYTES = 850;
 const SLOW_PART = 1 / 2;
 const BACKLOG_SHARE = 1 / 16;
 const UNSETTLED_SHARE = 4;
+/** Many programs acknowledge only after a batch. Up to this size, it may borrow another quarter while the other parts don't use it. */
+const BATCH_MAX = 1_000;
 /** The accounts are recounted when they have added this part of the budget, and at these intervals. */
 const RECOUNT = { part: 1 / 32, ms: 250, whileWaitingMs: 10 } as const;
 
@@ -37,6 +39,10 @@ export interface Account {
 
 /** `turn`: it may take one large message before those that wait. */
 export type Waiter = { readonly retry: () => void; readonly isFast: boolean; hasTurn: boolean };
+
+/** Returns how many more deliveries a consumer with this many may get of these free bytes. */
+const shareOf = (freeBytes: number, unsettled: number): number =>
+  Math.floor(((UNSETTLED_SHARE * freeBytes) / DELIVERY_BYTES - unsettled) / (1 + UNSETTLED_SHARE));
 
 export class DeliveryBudget {
   readonly #clock: Clock;
@@ -76,8 +82,12 @@ export class DeliveryBudget {
 
   /** Returns how many more deliveries a consumer with this many may get. If none, it is retried when that may have changed. */
   creditFor(waiter: Waiter, unsettled: number): number {
-    const free = (this.#bytesMax() / 4 - this.#bytes.unsettled) / DELIVERY_BYTES;
-    const credit = Math.floor((UNSETTLED_SHARE * free - unsettled) / (1 + UNSETTLED_SHARE));
+    const [bytesMax, bytes] = [this.#bytesMax(), this.#bytes];
+    const borrowed = Math.min(bytesMax / 2, bytesMax - bytes.large - bytes.small);
+    const credit = Math.max(
+      shareOf(bytesMax / 4 - bytes.unsettled, unsettled),
+      Math.min(shareOf(borrowed - bytes.unsettled, unsettled), BATCH_MAX - unsettled),
+    );
     if (credit > 0 || unsettled === 0) return Math.max(credit, 1);
     this.#forUnsettled.add(waiter);
     this.#schedule(RECOUNT.ms);

@@ -8,7 +8,7 @@ import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
 const [DELIVERIES, SHARE, PREFETCH, SENT] = [20, 16, 100, 200];
 
 async function consuming(address: string, optimizesAcks: boolean) {
-  const pair = await AmqpPair.start({ deliveryBytesMax: 4 * DELIVERIES * DELIVERY_BYTES });
+  const pair = await AmqpPair.start({ deliveryBytesMax: 2 * DELIVERIES * DELIVERY_BYTES });
   const [producer, client] = [await OpenWireClient.connect(pair), await OpenWireClient.connect(pair)];
   await client.consume(address, { prefetch: PREFETCH, optimizesAcks });
   producer.write(...Array.from({ length: SENT }, (_, n) => producer.message(address, `${n}`)));
