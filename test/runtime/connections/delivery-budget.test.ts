@@ -169,3 +169,20 @@ test("consumers that never acknowledge don't take the batch of a program that co
   expect(numbers(5).map(() => take(100_000) < 16_000)).toEqual(numbers(5).map(() => true));
   expect(numbers(20).map(() => take(500))).toEqual(numbers(20).map(() => 500));
 });
+
+test('at a memory alarm, consumers give back the large messages that they have not sent, and take turns', () => {
+  let bytesMax = BUDGET;
+  const budget = new DeliveryBudget(new SimClock(), () => bytesMax);
+  const output = { holder: null, isFast: true, onContended: () => undefined };
+  const message = { payload: Buffer.from(LARGE), bytes: LARGE.length };
+  const accounts = numbers(3).map(() => new ConsumerAccount({ budget, output }));
+  const assign = (account: ConsumerAccount): boolean => {
+    if (account.admits(message)) account.assigned(message);
+    return !account.isWaiting && account.credit > 0;
+  };
+  expect(accounts.map(assign)).toEqual([true, true, true]);
+  bytesMax = 0;
+  expect(accounts.map(({ credit }) => credit)).toEqual([0, 0, 0]);
+  for (const account of accounts) account.sentAll();
+  expect(accounts.map(assign)).toEqual([true, false, false]);
+});

@@ -34,6 +34,8 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
   #assignedBytes = 0;
   #smallBytes = 0;
   #searchBytes = 0;
+  /** It has a large body that was assigned while there was no memory alarm. */
+  #hasEarlierBody = false;
   #isEnded = false;
 
   constructor(deps: ConsumerAccountDeps) {
@@ -50,9 +52,12 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     return this.#bodies.reduce((sum, { bytes, holders }) => sum + bytes / holders, 0);
   }
 
-  /** Number of further deliveries that may be without an outcome. */
+  /** Number of further deliveries that may be without an outcome. With 0, the consumer gives back what it has not sent. */
   get credit(): number {
-    return this.#deps.budget.creditFor(this, this.#unsettled);
+    const { budget } = this.#deps;
+    if (!this.#hasEarlierBody || !budget.isSuspended) return budget.creditFor(this, this.#unsettled);
+    budget.retryLater(this);
+    return 0;
   }
 
   get isFull(): boolean {
@@ -80,6 +85,7 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     this.#assignedBytes += message.bytes;
     if (body === null) this.#smallBytes += message.bytes + DELIVERY_BYTES;
     else this.#bodies.push(body);
+    this.#hasEarlierBody ||= body !== null && !budget.isSuspended;
     if (body === null) budget.add(this, 'small', message.bytes + DELIVERY_BYTES);
     else budget.hold(this, body);
   }
@@ -100,6 +106,7 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     if (this.#assignedBytes + this.#smallBytes === 0) return;
     for (const body of this.#bodies) this.#deps.budget.release(body);
     this.#bodies = [];
+    this.#hasEarlierBody = false;
     this.#assignedBytes = this.#smallBytes = 0;
   }
 

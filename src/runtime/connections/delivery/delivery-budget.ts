@@ -70,6 +70,11 @@ export class DeliveryBudget {
     return { bytes: large + small + unsettled, waiting: this.#forLarge.size + this.#forUnsettled.size };
   }
 
+  /** True during a memory alarm. */
+  get isSuspended(): boolean {
+    return this.#bytesMax() === 0;
+  }
+
   /** What one client may have of the second part. */
   get smallShare(): number {
     return BACKLOG_SHARE * (this.#bytesMax() / 4 - this.#bytes.small);
@@ -89,9 +94,13 @@ export class DeliveryBudget {
       Math.min(shareOf(borrowed - bytes.unsettled, unsettled), BATCH_MAX - unsettled),
     );
     if (credit > 0 || unsettled === 0) return Math.max(credit, 1);
+    this.retryLater(waiter);
+    return 0;
+  }
+
+  retryLater(waiter: Waiter): void {
     this.#forUnsettled.add(waiter);
     this.#schedule(RECOUNT.ms);
-    return 0;
   }
 
   /** Returns true if the consumer may take this large body now. Otherwise it is retried in its turn. */
