@@ -13,7 +13,7 @@ import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts'
 import { expectEqualStores } from './stores/open.ts';
 
 /** Transactions with a takeover; large messages for slow readers, with TLS; large uploads; one message for 100 slow readers. */
-const SEEDS = [3, 10, 28, 25];
+const SEEDS = [3, 10, 28, 117];
 
 for (const workload of SEEDS.map(drawWorkload))
   test.runIf(canMount)(`no server ends, and every message arrives: ${workloadText(workload)}`, async () => {

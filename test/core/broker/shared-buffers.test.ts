@@ -1,8 +1,9 @@
 /** What lasts keeps no larger buffer in memory than it needs. Source: docs/reference/limits.md. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ByteReader, ByteWriter, ownCopy, required } from '../../../src/base/index.ts';
 import { decodeCredential, encodeCredential } from '../../../src/core/access/user.ts';
-import { plainSubscription, type Broker, type Op } from '../../../src/core/broker/index.ts';
+import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
+import { Broker, PAGING, plainSubscription, type Op } from '../../../src/core/broker/index.ts';
 import { parseConnect } from '../../../src/core/mqtt/parse-connect.ts';
 import { PacketReader } from '../../../src/core/mqtt/reader.ts';
 import {
@@ -13,6 +14,8 @@ import {
   open,
   pagedBroker,
   publish,
+  queueOf,
+  subscribe,
 } from '../../support/memory/broker-harness.ts';
 
 /** The memory that the views keep, beyond their own bytes. */
@@ -93,4 +96,22 @@ test('a standby forgets the drops of a queue that has ended', () => {
   committer.commit(queue(1), publish('$queue/orders', 'a'), publish('$queue/orders', 'b'));
   committer.commit({ type: 'endQueue', name: 'orders' });
   expect(committer.broker.drops.take().size).toBe(0);
+});
+
+test('the copies of large messages for many sessions share their pages, and stay whole if the others have left', () => {
+  const { broker, store } = pagedBroker(PAGING);
+  const committer = new Committer(broker);
+  const ids = Array.from({ length: 100 }, (_, n) => `device-${n}`);
+  for (const id of ids) committer.commit(open(id), subscribe(id, 't'));
+  const texts = Array.from({ length: 50 }, (_, n) => `${n}`.padEnd(20_000, 'x'));
+  committer.commit(...texts.map((text) => publish('t', text)));
+  expect(broker.freshBytes, 'a copy counts as a reference').toBeLessThan(10 * 50 * 20_000);
+  for (const id of ids.slice(0, -1)) committer.commit(open(id, { isClean: true }));
+  const changes = vi.spyOn(broker, 'changes');
+  store.checkpoint(broker);
+  expect(changes.mock.results[0].value.filter(({ key }) => key[0] === KINDS.page)).toHaveLength(1);
+  const restarted = new Broker(PAGING);
+  restarted.load(store);
+  expect(restarted.digest()).toBe(broker.digest());
+  expect(queueOf(restarted.sessionOf('device-99')).map((line) => line.split(':')[1])).toEqual(texts);
 });

@@ -12,7 +12,7 @@ import type { KeyChange } from './keys.ts';
 import { OrphanedPages } from './orphaned-pages.ts';
 import { PageCache, type PageOwner } from './page-cache.ts';
 import type { QueuePage } from './page.ts';
-import { inlineBytesMax, type PagingSizes } from './paging.ts';
+import { inlineBytesMax, isReference, type PagingSizes } from './paging.ts';
 import { StateDamage } from './state-damage.ts';
 import type { StateReader } from './state-reader.ts';
 import type { PagedMessage } from './stored-page.ts';
@@ -134,13 +134,14 @@ export class CheckpointTracker {
 
   /** The first holder counts for the body. Each further one counts for its part of a page, which must be written. */
   #holderBytes({ refs }: Message, bytes: number): number {
+    if (isReference(this.sizes, refs, bytes)) return MESSAGE_MEMORY_BYTES;
     return MESSAGE_MEMORY_BYTES + (refs === 0 ? bytes : Math.min(bytes, this.sizes.pageBytes));
   }
 
   /** Stores a queued message with the current checkpoint. */
   storeQueued(paged: PagedMessage): void {
     const { message } = paged;
-    paged.isShared = this.bodies.hold(message, paged.bytes > inlineBytesMax(this.sizes));
+    paged.isShared = this.bodies.hold(message, paged.isShared || paged.bytes > inlineBytesMax(this.sizes));
     this.untrackUnstored(paged);
   }
 
@@ -161,7 +162,11 @@ export class CheckpointTracker {
   pack(page: QueuePage): void {
     if (page.bytes > inlineBytesMax(this.sizes)) return;
     const fresh = [...page.fresh()];
-    if (fresh.length === 0 || fresh.some(({ message }) => message.refs > 1 || message.mayBeShared)) return;
+    if (
+      fresh.length === 0 ||
+      fresh.some(({ message, isShared }) => isShared || message.refs > 1 || message.mayBeShared)
+    )
+      return;
     for (const { message, bytes } of fresh) {
       message.refs -= 1;
       page.freshBytes += bytes + MESSAGE_MEMORY_BYTES;

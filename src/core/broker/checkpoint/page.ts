@@ -95,7 +95,7 @@ export class QueuePage {
     this.#packed = null;
     this.to = paged.number + 1;
     this.live += 1;
-    this.bytes += paged.bytes + paged.message.address.length + PAGED_HEAD_BYTES;
+    this.bytes += paged.inlineBytes + PAGED_HEAD_BYTES;
   }
 
   /** Returns a message that the caller may keep. */

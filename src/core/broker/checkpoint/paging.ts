@@ -24,6 +24,13 @@ export type PagingSizes = Readonly<{
 /** A larger body has a key of its own even in a single queue, so that reading a page is always cheap. */
 export const inlineBytesMax = ({ pageBytes }: PagingSizes): number => 4 * pageBytes;
 
+/**
+ * Returns true if a further copy of a message only names its body, which then gets a key of its own. Otherwise each copy
+ * of a large message for many subscribers would take a page. `holders`: those that no checkpoint has stored.
+ */
+export const isReference = ({ pageBytes }: PagingSizes, holders: number, bytes: number): boolean =>
+  holders >= 8 && bytes >= pageBytes / 16;
+
 export const PAGING: PagingSizes = {
   pageMessages: 256,
   pageBytes: 16 * 1024,

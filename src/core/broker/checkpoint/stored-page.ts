@@ -26,7 +26,7 @@ export class PagedMessage implements QueuedMessage {
   readonly opId: OpId;
   /** Size of the message. */
   readonly bytes: number;
-  /** True if the message is stored under a key of its own. */
+  /** True if the message is stored under a key of its own, or is certain to get one. */
   isShared = false;
   readonly #bodies: BodyReader | null;
   #message: Message | null;
@@ -50,6 +50,11 @@ export class PagedMessage implements QueuedMessage {
   get message(): Message {
     if (this.#message === null && this.#bodies !== null) this.#message = this.#bodies.get(this.opId);
     return required(this.#message, 'the message stored in a page');
+  }
+
+  /** What its page must hold of the message. */
+  get inlineBytes(): number {
+    return this.isShared ? 0 : this.bytes + this.message.address.length;
   }
 
   /** Returns it for a reader. A body that is read from its own key then stays with that reader, not with the page. */

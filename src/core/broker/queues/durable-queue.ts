@@ -18,6 +18,7 @@ import {
   pageKey,
 } from '../checkpoint/keys.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
+import { isReference } from '../checkpoint/paging.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-page.ts';
@@ -111,7 +112,8 @@ export class DurableQueue implements MessageQueue {
 
   add(message: Message, flags: DeliveryFlags): QueuedMessage {
     const paged = new PagedMessage(this.#next, flags, message);
-    const page = this.#tail(message.bytes);
+    paged.isShared = isReference(this.#checkpoints.sizes, message.refs, message.bytes);
+    const page = this.#tail(paged.isShared ? 0 : message.bytes);
     page.add(paged);
     this.#markChanged(page);
     this.#next += 1;
@@ -229,8 +231,9 @@ export class DurableQueue implements MessageQueue {
     if (page.live > 0) {
       if (page.bytes >= checkpoints.sizes.pageBytes * SMALL_PART) page.isClosed = true;
       for (const paged of page.fresh()) {
+        const { inlineBytes } = paged;
         checkpoints.storeQueued(paged);
-        if (paged.isShared) page.bytes -= paged.bytes + paged.message.address.length;
+        if (paged.isShared) page.bytes -= inlineBytes;
       }
       page.freshFrom = page.to;
       page.isStored = true;
