@@ -480,12 +480,12 @@ export const METRICS: readonly Metric[] = [
     ({ status }) => ALARM_STEPS.indexOf(status.memory.alarm?.step ?? 'off'),
   ),
   counter(
-    'memory_alarms_total',
+    'memory_alarms',
     'Times that the server was nearly out of memory.',
     ({ status }) => status.memory.alarm?.alarms ?? null,
   ),
   counter(
-    'memory_disconnects_total',
+    'memory_disconnects',
     'Clients that were disconnected to free memory.',
     ({ status }) => status.memory.alarm?.disconnects ?? null,
   ),
