@@ -141,7 +141,7 @@ test('searches for retained messages count, and find all of them with a small sh
   server.proposals.commit();
   expect(use().bytes).toBeGreaterThan(20 * 500 * 8);
   await server.clock.runUntil(() => false, 5_000);
-  expect(new Set(searches.mock.calls.map(([, , countMax]) => countMax))).toEqual(new Set([500]));
+  expect([searches.mock.calls[0][2], searches.mock.calls[19][2]]).toEqual([12_500, 625]);
   expect([clients.map(messagesOf), use().bytes]).toEqual([clients.map(() => 3_000), 0]);
 });
 

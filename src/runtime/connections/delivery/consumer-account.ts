@@ -98,6 +98,7 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
   /** Sets the memory of its search for retained messages. */
   holdSearch(bytes: number): void {
     const added = bytes - this.#searchBytes;
+    this.#deps.budget.searches += Math.sign(bytes) - Math.sign(this.#searchBytes);
     this.#searchBytes = bytes;
     if (added > 0) this.#deps.budget.add(this, 'small', added);
   }

@@ -45,6 +45,8 @@ const shareOf = (freeBytes: number, unsettled: number): number =>
   Math.floor(((UNSETTLED_SHARE * freeBytes) / DELIVERY_BYTES - unsettled) / (1 + UNSETTLED_SHARE));
 
 export class DeliveryBudget {
+  /** The number of clients that keep a search. */
+  searches = 0;
   readonly #clock: Clock;
   readonly #bytesMax: () => number;
   readonly #bodies = new WeakMap<ArrayBufferLike, Body>();
@@ -75,14 +77,14 @@ export class DeliveryBudget {
     return this.#bytesMax() === 0;
   }
 
-  /** What one client may have of the second part. */
-  get smallShare(): number {
-    return BACKLOG_SHARE * (this.#bytesMax() / 4 - this.#bytes.small);
-  }
-
   /** The most that one connection or consumer may have in small messages that are not sent yet. */
   get backlogMax(): number {
-    return Math.max(LARGE_BYTES, this.smallShare);
+    return Math.max(LARGE_BYTES, BACKLOG_SHARE * (this.#bytesMax() / 4 - this.#bytes.small));
+  }
+
+  /** The memory for a further search. It does not follow the backlogs, because a smaller search must be repeated more often. */
+  get searchBytesMax(): number {
+    return this.#bytesMax() / 2 / (this.searches + 1);
   }
 
   /** Returns how many more deliveries a consumer with this many may get. If none, it is retried when that may have changed. */

@@ -26,7 +26,7 @@ export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 102
 export const REPLAY_PART = 1 / 4;
 
 /** The memory for each topic that a search may find: while it runs, and afterwards. */
-const TOPIC_BYTES = { searching: 24, found: 8 } as const;
+const TOPIC_BYTES = { searching: 16, found: 8 } as const;
 
 /**
  * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
@@ -157,7 +157,7 @@ export class RetainedSender {
     const { memory } = this.#deps;
     this.#cursor = null;
     // While many clients search, each keeps fewer topics and searches more often.
-    const share = Math.floor(deliveryBudget.smallShare / TOPIC_BYTES.searching);
+    const share = Math.floor(deliveryBudget.searchBytesMax / TOPIC_BYTES.searching);
     const countMax = Math.min(replayBatch.prefetch, Math.max(share, replayBatch.messages));
     const search = broker.retainedAddresses(replay, granted, countMax);
     this.#cancel = turnsOf(clock).start(search, (addresses) => {
