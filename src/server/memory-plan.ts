@@ -24,7 +24,8 @@ const BUDGETS = {
 /** The rest is for what can't be refused, and for the gaps that allocators leave. */
 const STATE_PART = { bytes: 0.85, heapBytes: 0.6 } as const;
 const STATE_BYTES_MIN = 16 * MIB;
-const CONNECTION = { bytes: 24 * 1024, heapBytes: 16 * 1024, countMin: 1_000 } as const;
+/** A connection counts for more than it takes, because the state may use the same memory. */
+const CONNECTION = { bytes: 36 * 1024, heapBytes: 16 * 1024, countMin: 1_000 } as const;
 
 export class MemoryPlan {
   readonly limit: MemoryLimit;

@@ -57,8 +57,8 @@ test('the limits are those of the manual', () => {
     return [mqtt.connectionsMax, ...sizes.map((bytes) => Math.round(bytes / MIB))];
   });
   expect(rows).toEqual([
-    [5_000, 105, 64, 64, 32],
-    [16_000, 320, 128, 128, 64],
+    [3_000, 105, 64, 64, 32],
+    [10_000, 320, 128, 128, 64],
     [20_000, 748, 256, 256, 128],
     [20_000, 1945, 512, 512, 256],
   ]);

@@ -81,6 +81,9 @@ export function alarmWording({ cause, alarm, limit }: MemoryAlarmFact): Wording 
   return {
     subject: 'Memory alarm',
     text: `The active server ${when}.${disconnects} It uses ${bytesText(alarm.usedBytes)} of ${bytesText(limit.bytes)}, and its heap ${bytesText(alarm.heapBytes)} of ${bytesText(limit.heapBytes)}.`,
-    todo: `${cause === 'memoryDisconnects' ? 'find those clients in the log, under LS_MEMORY_DISCONNECTED, and lower their prefetch or the size of their transactions, or ' : 'if this repeats, '}give both servers more memory`,
+    todo:
+      cause === 'memoryDisconnects'
+        ? 'give both servers more memory, or let the clients use smaller messages, transactions or prefetch. The log names one of them under LS_MEMORY_DISCONNECTED'
+        : 'give both servers more memory, unless this was a single burst',
   };
 }

@@ -159,7 +159,14 @@ export class Connections {
     }));
     const { deliveryBytesMax = Number.MAX_SAFE_INTEGER } = deps;
     this.deliveryBudget = new DeliveryBudget(clock, () => (alarm.isOn ? 0 : deliveryBytesMax));
-    this.#uploadGate = new UploadGate({ pool: deps.memory, clock, options, isMemoryShort: () => alarm.isOn });
+    this.#uploadGate = new UploadGate({
+      pool: deps.memory,
+      clock,
+      options,
+      alarm,
+      pendingBytes: () => proposals.pendingBytes(),
+      freshBytes: () => broker.freshBytes,
+    });
     this.spaceGate = new SpaceGate({
       broker,
       clock,
@@ -375,9 +382,9 @@ export class Connections {
   }
 
   /** See `largest-clients.ts`. */
-  disconnectLargest(bytes: number): number {
+  disconnectLargest(bytes: number, isLastResort = false): number {
     const pools = [this.#deps.memory, this.memoryGate.links, this.deliveryBudget];
-    return this.#drain.isDraining ? 0 : disconnectLargest(this.#table.all, pools, bytes);
+    return this.#drain.isDraining ? 0 : disconnectLargest(this.#table.all, pools, { bytes, isLastResort });
   }
 
   /** Returns the clocks for the peer: see `pair-clock.ts`. */

@@ -51,7 +51,7 @@ export const connectionErrors = {
   LS_UPLOAD_STALLED: (ms: number) =>
     `was disconnected, because its large message made no progress for ${ms} ms (mqtt.stallTimeout) while others were waiting for that memory. Check the client and its network`,
   LS_MEMORY_DISCONNECTED: (bytes: number) =>
-    `was disconnected, because the server is nearly out of memory and held ${bytesText(bytes)} for it. Its messages stay queued. Lower its prefetch or the size of its transactions, or give the servers more memory`,
+    `was disconnected, because the server is nearly out of memory${bytes === 0 ? '' : ` and held ${bytesText(bytes)} for it`}. Its messages stay queued. Give the servers more memory, or use smaller messages, transactions or prefetch`,
   LS_SLOW_CONSUMER: () =>
     'was disconnected, because it fell too far behind for a subscription that is not durable (mqtt.localQueuesSizeMax, mqtt.queueMessagesMax, mqtt.queueSizeMax). Read faster, or use a durable session or subscription',
   LS_QUEUE_PRODUCER_WAITS: (clientId: string, queue: string | null, address: string) =>

@@ -6,27 +6,33 @@ import type { Holder } from './memory-budget.ts';
 /** A client with less would bring as much back when it reconnects. */
 const HELD_BYTES_MIN = 32 * 1024;
 
+/** If none holds that much by the server's count, this part of the clients is disconnected. The others can still make space. */
+const UNCOUNTED = { part: 1 / 16, clientsMin: 256 } as const;
+
 type Pool = Readonly<{ holdings(): Iterable<readonly [Holder, number]> }>;
 
-/** Disconnects clients until they have held `bytes` together. Returns their number. */
+export function disconnectForMemory(connection: Connection, heldBytes: number): void {
+  const text = connectionErrors.LS_MEMORY_DISCONNECTED(Math.round(heldBytes));
+  connection.abort({ type: 'stalled', error: { code: 'LS_MEMORY_DISCONNECTED', text } });
+}
+
+/** Disconnects clients until they have held `bytes` together. Returns their number. `isLastResort`: nothing else has helped. */
 export function disconnectLargest(
   connections: Iterable<Connection>,
   pools: readonly Pool[],
-  bytes: number,
+  { bytes, isLastResort }: Readonly<{ bytes: number; isLastResort: boolean }>,
 ): number {
   const held = new Map<Holder, number>();
   for (const pool of pools)
     for (const [holder, size] of pool.holdings()) held.set(holder, (held.get(holder) ?? 0) + size);
-  const largest = Array.from(connections, (connection) => ({ connection, size: held.get(connection) ?? 0 }))
-    .filter(({ size }) => size >= HELD_BYTES_MIN)
+  // Among equals, the newest come first.
+  const all = Array.from(connections, (connection) => ({ connection, size: held.get(connection) ?? 0 }))
+    .reverse()
     .sort((a, b) => b.size - a.size);
-  let [count, freed] = [0, 0];
-  for (const { connection, size } of largest) {
-    if (freed >= bytes) break;
-    const text = connectionErrors.LS_MEMORY_DISCONNECTED(Math.round(size));
-    connection.abort({ type: 'stalled', error: { code: 'LS_MEMORY_DISCONNECTED', text } });
-    count += 1;
-    freed += size;
-  }
-  return count;
+  let left = bytes;
+  let chosen = all.filter(({ size }) => size >= HELD_BYTES_MIN && (left -= size) + size > 0);
+  if (chosen.length === 0 && isLastResort && all.length > UNCOUNTED.clientsMin)
+    chosen = all.slice(0, UNCOUNTED.part * all.length);
+  for (const { connection, size } of chosen) disconnectForMemory(connection, size);
+  return chosen.length;
 }

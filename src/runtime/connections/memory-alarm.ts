@@ -12,6 +12,8 @@ const TRAFFIC_BYTES = 4 * 1024 * 1024;
 export class MemoryAlarm {
   /** Called each time the clients have sent or been sent a few megabytes. */
   onTraffic: () => void = () => undefined;
+  /** The part of the server's limit that was free at the last measurement. */
+  freeBytes = Infinity;
   readonly #clock: Clock;
   readonly #resumeReading: () => void;
   /** Null while the alarm is off. */

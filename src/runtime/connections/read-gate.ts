@@ -4,6 +4,7 @@
  */
 import type { Connection } from './connection.ts';
 import { connectionErrors } from './errors.ts';
+import { disconnectForMemory } from './largest-clients.ts';
 import type { Uploader } from './upload-gate.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import { BEHIND_MESSAGES, type ConsumerPace, type PacedProducer } from './producer-pacer.ts';
@@ -94,6 +95,10 @@ export class ReadGate implements PacedProducer, Uploader {
   onStall(ms: number): void {
     const text = connectionErrors.LS_UPLOAD_STALLED(ms);
     this.holder.close({ type: 'stalled', error: { code: 'LS_UPLOAD_STALLED', text } });
+  }
+
+  onNoMemory(bytes: number): void {
+    disconnectForMemory(this.holder, bytes);
   }
 
   /** Queues the connection if it has bytes that must wait. Returns true if so. */

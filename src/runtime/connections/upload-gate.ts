@@ -4,6 +4,7 @@
  * can't all be stuck halfway. Source: docs/reference/limits.md, "Memory".
  */
 import type { Clock } from '../../base/index.ts';
+import type { MemoryAlarm } from './memory-alarm.ts';
 import type { Holder, MemoryPool } from './memory-budget.ts';
 
 /** This much of a connection's input does not count, so that it can always acknowledge. */
@@ -12,6 +13,8 @@ const FIRST_PROMISE_BYTES = 1024 * 1024 + FREE_BYTES;
 /** Uploads wait above this part of the pool. */
 const POOL_PART = 0.5;
 const CHECK_MS = 20;
+/** A message is copied several times on its way to both disks and its consumers. The leading upload never needs more than `bytesMax`. */
+const COPIES = { count: 6, pending: 5, fresh: 3, bytesMax: 112 * 1024 * 1024 } as const;
 
 export type Uploader = Readonly<{
   holder: Holder;
@@ -19,6 +22,8 @@ export type Uploader = Readonly<{
   maySend: boolean;
   resume: () => void;
   onStall: (ms: number) => void;
+  /** The server has had too little free memory for its message for a long time. */
+  onNoMemory: (bytes: number) => void;
 }>;
 
 /** `progress`: when it had last grown by `FREE_BYTES`, or was waiting for memory. Null while the server holds it up otherwise. */
@@ -28,7 +33,10 @@ export type UploadGateDeps = Readonly<{
   pool: MemoryPool;
   clock: Clock;
   options: Readonly<{ stallTimeout: number }>;
-  isMemoryShort: () => boolean;
+  alarm: Pick<MemoryAlarm, 'isOn' | 'freeBytes'>;
+  /** The sizes of the messages that wait for their commit, and of those that wait for a checkpoint. */
+  pendingBytes: () => number;
+  freshBytes: () => number;
 }>;
 
 export class UploadGate {
@@ -69,7 +77,7 @@ export class UploadGate {
     if (!needsMore) upload.progress = null;
     else if (upload.progress === null || bytes >= upload.progress.bytes + FREE_BYTES)
       upload.progress = { at: clock.now(), bytes };
-    if (!needsMore || bytes < upload.promised || this.#leading === uploader) return true;
+    if (!needsMore || bytes < upload.promised || this.#mayLead(uploader, upload)) return true;
     if (this.#waiting.size === 0 && this.#admit(uploader, upload)) return true;
     this.#waiting.add(uploader);
     this.#checkLater();
@@ -92,13 +100,26 @@ export class UploadGate {
   }
 
   #admit(uploader: Uploader, upload: Upload): boolean {
-    const { pool, isMemoryShort } = this.#deps;
+    const { pool, alarm } = this.#deps;
     const promised = Math.max(FIRST_PROMISE_BYTES, 2 * upload.bytes);
+    const more = this.#outstanding + promised - upload.bytes;
     const fits =
-      !isMemoryShort() && pool.whyNot(this.#outstanding + promised - upload.bytes, POOL_PART) === null;
+      !alarm.isOn &&
+      pool.whyNot(more, POOL_PART) === null &&
+      COPIES.count * (pool.bytes + more) <= this.#freeBytes;
     if (fits) this.#change(upload, upload.bytes, promised);
     else if (uploader.maySend) this.#leading ??= uploader;
-    return fits || this.#leading === uploader;
+    return fits || this.#mayLead(uploader, upload);
+  }
+
+  /** Leaves out the copies that earlier messages will still get. */
+  get #freeBytes(): number {
+    const { alarm, pendingBytes, freshBytes } = this.#deps;
+    return alarm.freeBytes - COPIES.pending * pendingBytes() - COPIES.fresh * freshBytes();
+  }
+
+  #mayLead(uploader: Uploader, { bytes }: Upload): boolean {
+    return this.#leading === uploader && Math.min(COPIES.count * bytes, COPIES.bytesMax) <= this.#freeBytes;
   }
 
   #checkLater(): void {
@@ -111,16 +132,21 @@ export class UploadGate {
     const { clock, options } = this.#deps;
     let mayAdmit = true;
     for (const [uploader, upload] of [...this.#uploads]) {
+      const isLate = upload.progress !== null && clock.now() - upload.progress.at >= options.stallTimeout;
       if (!this.#waiting.has(uploader)) {
-        const stalledMs = upload.progress === null ? 0 : clock.now() - upload.progress.at;
-        if (this.#waiting.size > 0 && stalledMs >= options.stallTimeout)
-          uploader.onStall(options.stallTimeout);
+        if (isLate && this.#waiting.size > 0) uploader.onStall(options.stallTimeout);
+        continue;
+      }
+      if (this.#leading === uploader && !this.#mayLead(uploader, upload)) {
+        if (isLate) uploader.onNoMemory(upload.bytes);
         continue;
       }
       upload.progress = { at: clock.now(), bytes: upload.bytes };
-      if (!mayAdmit || !uploader.maySend) continue;
-      mayAdmit = this.#admit(uploader, upload);
-      if (!mayAdmit) continue;
+      if (this.#leading !== uploader) {
+        if (!mayAdmit || !uploader.maySend) continue;
+        mayAdmit = this.#admit(uploader, upload);
+        if (!mayAdmit) continue;
+      }
       this.#waiting.delete(uploader);
       uploader.resume();
     }

@@ -91,7 +91,7 @@ export class MemoryWatch {
     const isStuck = hasWaited && (isLive || heapFill >= FILL.clear);
     if (!connections.isOpen || Math.max(fill, heapFill) < FILL.clear) return this.#clear();
     if (now - this.#lastAt.disconnecting < MS.round) return;
-    if ((isCritical || isStuck) && this.#disconnect()) return;
+    if ((isCritical || isStuck) && this.#disconnect(hasWaited && heapFill >= FILL.raise)) return;
     this.step = 'pausing';
     // What no client holds can't be freed by waiting, and the budgets still limit what they may add.
     if (!hasWaited || heapFill >= FILL.raise) return;
@@ -103,6 +103,7 @@ export class MemoryWatch {
     const { limit, connections, clock } = this.#deps;
     const sample = this.#collectIfDue(this.#deps.sample());
     const { processBytes, heapBytes } = sample;
+    connections.memoryAlarm.freeBytes = limit.bytes - processBytes;
     this.#keptBytes = Math.min(this.#keptBytes, processBytes);
     if (this.step !== 'off' || !this.#isShort(sample) || !connections.isOpen) return sample;
     this.step = 'pausing';
@@ -129,14 +130,15 @@ export class MemoryWatch {
     const [{ processBytes, heapBytes, bufferBytes }, now, last] = [sample, clock.now(), this.#collected];
     last.bytes = Math.min(last.bytes, bufferBytes);
     const isTight = limit.bytes - processBytes <= Math.max(GARBAGE.freeBytes, GARBAGE.freePart * limit.bytes);
-    const isDue =
-      (isTight && bufferBytes - last.bytes >= GARBAGE.growthPart * limit.bytes) ||
-      (this.step === 'off' ? this.#isShort(sample) : now - last.at >= MS.round);
+    const hasGrown = isTight && bufferBytes - last.bytes >= GARBAGE.growthPart * limit.bytes;
+    const isDue = hasGrown || (this.step === 'off' ? this.#isShort(sample) : now - last.at >= MS.round);
+    // Near the end, the buffers must not outrun the collections.
+    const hasTime = now >= last.nextAt || (hasGrown && processBytes >= FILL.clear * limit.bytes);
     const keepsAlarmOn =
       this.step !== 'off' && now - this.#raisedAt >= MS.patience && heapBytes >= FILL.raise * limit.heapBytes;
     const isAllowed =
       heapBytes <= COLLECTION.heapBytesMax || (keepsAlarmOn && now - last.at >= COLLECTION.largeMs);
-    if (!isDue || now < last.nextAt || !isAllowed) return sample;
+    if (!isDue || !hasTime || !isAllowed) return sample;
     collect();
     const after = this.#deps.sample();
     const nextAt = now + (clock.now() - now) / COLLECTION.timePart;
@@ -145,9 +147,9 @@ export class MemoryWatch {
   }
 
   /** Returns false if no client holds much. */
-  #disconnect(): boolean {
+  #disconnect(isLastResort: boolean): boolean {
     const { connections, limit, clock } = this.#deps;
-    const count = connections.disconnectLargest(FREED_PART * limit.bytes);
+    const count = connections.disconnectLargest(FREED_PART * limit.bytes, isLastResort);
     if (count === 0) return false;
     this.step = 'disconnecting';
     this.#lastAt.disconnecting = clock.now();
@@ -156,6 +158,7 @@ export class MemoryWatch {
   }
 
   #clear(): void {
+    this.#deps.log.write({ level: 'info', text: 'The memory alarm has ended' });
     this.step = 'off';
     this.#deps.connections.memoryAlarm.clear();
   }

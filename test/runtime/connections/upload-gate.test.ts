@@ -81,3 +81,36 @@ test('an upload that the server holds up is not ended for its lack of progress',
   await run(1_000);
   expect(clients.map(v5.receivedBy)).toEqual(clients.map(() => ACCEPTED));
 });
+
+test('an upload waits until there is free memory for its copies, and is ended if none comes', async () => {
+  const { server, run } = await uploading(0);
+  const { memoryAlarm } = server.connections;
+  const upload = async (): Promise<MemoryClient> => {
+    memoryAlarm.freeBytes = 2 * PACKET.length;
+    const client = v5.connected(server, 'sender');
+    for (let at = 0; at < PACKET.length; at += CHUNK_BYTES)
+      client.send(PACKET.subarray(at, at + CHUNK_BYTES));
+    await run(1_000);
+    expect(v5.receivedBy(client)).toEqual([]);
+    return client;
+  };
+  const first = await upload();
+  memoryAlarm.freeBytes = 7 * PACKET.length;
+  await run(100);
+  expect(v5.receivedBy(first)).toEqual(ACCEPTED);
+  const second = await upload();
+  await run(STALL_MS);
+  expect([v5.receivedBy(second), server.lines.at(-1)?.code]).toEqual([
+    ['disconnect 0x97'],
+    'LS_MEMORY_DISCONNECTED',
+  ]);
+});
+
+test('as a last resort, the newest of many clients are disconnected, although none holds much by the count', async () => {
+  const { server } = await uploading(0);
+  const clients = Array.from({ length: 320 }, (_, n) => v5.connected(server, `device-${n}`));
+  expect([false, true].map((isLastResort) => server.connections.disconnectLargest(1, isLastResort))).toEqual([
+    0, 20,
+  ]);
+  expect(clients.findIndex(({ isOpen }) => !isOpen)).toBe(300);
+});
