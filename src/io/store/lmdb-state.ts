@@ -389,6 +389,8 @@ class LmdbState implements StateStore {
   async #batch(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<number> {
     const headers = new OverflowHeaders(join(this.#path, DATA_FILE));
     const stored = await this.#storedChanges(changes, headers).finally(() => headers.close());
+    // A read that has begun earlier would still see the pages from before a lost write.
+    this.#database.resetReadTxn();
     this.#checkFile();
     const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
     if (mayBeShort !== this.#hasShortList) await this.#reopen(mayBeShort);

@@ -1,4 +1,5 @@
 /** The check of a state finds each change that matters, and nothing else. Source: PROTOCOL.md §2 Repair. */
+import { writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { open } from 'lmdb';
@@ -241,4 +242,14 @@ test('the flags that would keep LMDB from writing a page are found', async () =>
 test('a count of pages that has wrapped around is not taken for the size of a copy', () => {
   const stats = { pageSize: 4096, lastPageNumber: 9, treeBranchPageCount: 1, treeLeafPageCount: 3 };
   expect([2, 2 ** 64].map((overflowPages) => usedBytes({ ...stats, overflowPages }) / 4096)).toEqual([6, 10]);
+});
+
+test('neither does it if a read has just begun before the damage', async () => {
+  const { state, file } = await stateWith([20]);
+  const metaPages = (await readFile(file)).subarray(0, 2 * 4096);
+  for (const size of [30, 40]) await state.checkpoint(valuesOf([size]), APPLIED);
+  state.get(keyOf(0));
+  writeFileSync(file, metaPages, { flag: 'r+' });
+  await expect(state.checkpoint(valuesOf([50]), APPLIED)).rejects.toThrow(DamageError);
+  await state.close();
 });
