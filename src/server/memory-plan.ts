@@ -3,7 +3,7 @@
  * connections share. Source: docs/reference/limits.md, "Memory".
  */
 import { bytesText, countText, type MemoryLimit, type StateCapacity } from '../base/index.ts';
-import { PAGING, type PagingSizes } from '../core/broker/index.ts';
+import { MESSAGE_MEMORY_BYTES, PAGING, type PagingSizes } from '../core/broker/index.ts';
 import { snapshotOf, valueAt, type Profile } from '../profile/index.ts';
 import type { ServerSettings } from '../runtime/server/index.ts';
 
@@ -57,7 +57,13 @@ export class MemoryPlan {
     this.#connectionsMax = Math.max(1_000 * Math.floor(connections / 1_000), CONNECTION.countMin);
     const memoryBytes = scaled(PAGING.memoryBytes);
     this.paging = { ...PAGING, memoryBytes, idIndexBytes: memoryBytes };
-    this.checkpoint = { intervalMs: 5_000, bytesMax: scaled(64 * MIB), freshBytesMax: scaled(32 * MIB) };
+    const freshBytesMax = scaled(32 * MIB);
+    this.checkpoint = {
+      intervalMs: 5_000,
+      bytesMax: scaled(64 * MIB),
+      freshBytesMax,
+      pendingStepsMax: freshBytesMax / MESSAGE_MEMORY_BYTES,
+    };
     this.collectedBytesMax = (limit.bytes - PROGRAM.bytes) * 0.6;
   }
 

@@ -5,7 +5,6 @@
  * publishers wait, and then the committed entries too. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
 import { DamageError, isBug, turnsOf, type Clock } from '../../base/index.ts';
-import { MESSAGE_MEMORY_BYTES } from '../../core/broker/index.ts';
 import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
@@ -21,6 +20,8 @@ export type CheckpointTimes = Readonly<{
    * costs several times its size, because each thread that has written one keeps that much freed memory.
    */
   freshBytesMax: number;
+  /** Publishers wait while the entries that are not applied yet have this cost (see `Broker.costOf`), which is mostly their copies of messages. */
+  pendingStepsMax: number;
 }>;
 
 /**
@@ -90,9 +91,9 @@ export class Checkpointer {
     return isBehind;
   }
 
-  /** Returns true if entries of this cost (see `Broker.costOf`) would fill a checkpoint with their copies of messages. */
+  /** Returns true if entries of this cost would fill a checkpoint with their copies of messages. */
   isFilledBy(steps: number): boolean {
-    return steps * MESSAGE_MEMORY_BYTES >= this.#times.freshBytesMax;
+    return steps >= this.#times.pendingStepsMax;
   }
 
   /** Returns null if there is memory to apply another entry, or if no checkpoint can come. Otherwise resolves after the next one. */

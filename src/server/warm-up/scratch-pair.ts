@@ -115,7 +115,12 @@ function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairD
       }),
     clients: { peerReference: () => null, self: { version: '', heapBytes: () => 0, pair: () => null } },
     paging: PAGING,
-    checkpoint: { intervalMs: timeoutMs, bytesMax: Infinity, freshBytesMax: Infinity },
+    checkpoint: {
+      intervalMs: timeoutMs,
+      bytesMax: Infinity,
+      freshBytesMax: Infinity,
+      pendingStepsMax: Infinity,
+    },
     storeCheck: { checkInterval: 0, checkRate: Infinity },
     diskReserve: { reserveBytes: 0, reserveFraction: 0, inFlightBytesMax: 0 },
     queues: [],

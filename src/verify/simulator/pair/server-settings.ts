@@ -13,7 +13,12 @@ import type { ServerSettings } from '../../../runtime/server/index.ts';
 /**
  * Maximum time and number of applied bytes between two checkpoints, low enough to coincide with every fault.
  */
-const CHECKPOINT = { intervalMs: 2_000, bytesMax: 32 * 1024, freshBytesMax: 8 * 1024 };
+const CHECKPOINT = {
+  intervalMs: 2_000,
+  bytesMax: 32 * 1024,
+  freshBytesMax: 8 * 1024,
+  pendingStepsMax: 5_000,
+};
 /** Pages are so small, and have so little memory, that most queued messages are not in memory. */
 export const PAGING: PagingSizes = { pageMessages: 3, pageBytes: 512, memoryBytes: 2048, cleanupCostMax: 40 };
 
