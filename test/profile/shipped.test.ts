@@ -130,7 +130,11 @@ describe.each(RELEASED.flatMap((pair) => SERVERS.map((server) => ({ ...pair, ser
     test('has the settings of the long profile that was released, and so has its full form', async () => {
       const text = await shippedProfile(server, name, kind);
       const released = await loadProfile(
-        request(server, LONG, [...releasedSets(pair, server), 'admin.tls=loopback']),
+        request(server, LONG, [
+          ...releasedSets(pair, server),
+          'admin.tls=loopback',
+          'mqtt.connectionRateMax=2000',
+        ]),
       );
       expect(await loadProfile(request(server, text))).toEqual(released);
       expect(await loadProfile(request(server, fullProfileText('', parse(text))))).toEqual(released);

@@ -77,7 +77,7 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   expect(await page.getByRole('button', { name: 'Review and save' }).isDisabled()).toBe(true);
   await page.getByRole('button', { name: 'Discard' }).click();
 
-  await page.getByLabel('mqtt.queueSizeMax, both servers').fill('1,500 GB');
+  await page.getByLabel('mqtt.queueSizeMax, both servers').fill('1,500 TB');
   await page.locator('.under', { hasText: 'can mean' }).waitFor();
   await page.getByRole('button', { name: 'Review and save' }).click();
   const dialog = page.getByRole('dialog');
@@ -85,7 +85,7 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   await dialog.getByRole('button', { name: 'Save 1 setting' }).click();
   await dialog.waitFor({ state: 'detached' });
   await page.locator('.note', { hasText: 'The saved settings have 1 warning' }).waitFor();
-  expect(await readFile(join(files, 'secondary/peer.yaml'), 'utf8')).toContain('1,500 GB');
+  expect(await readFile(join(files, 'secondary/peer.yaml'), 'utf8')).toContain('1,500 TB');
   await page.getByText('The servers use the new values now').waitFor();
   expect(await page.getByRole('button', { name: 'Restart the' }).count()).toBe(0);
 
