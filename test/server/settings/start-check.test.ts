@@ -24,7 +24,7 @@ test.each([
     server: 'primary',
     home,
     sets: [...common, ...sets],
-    purpose: 'serve',
+    purpose: 'run',
   });
   const { issues } = await validateStart(
     request(

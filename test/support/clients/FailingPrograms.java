@@ -122,7 +122,9 @@ public class FailingPrograms {
       String queue = "fair.mode" + mode;
       fill(connection, queue, 30, 0);
       Session idle = connection.createSession(false, Session.AUTO_ACKNOWLEDGE), busy = connection.createSession(mode == 0, mode);
-      idle.createConsumer(idle.createQueue(queue));
+      var waiting = (org.apache.activemq.ActiveMQMessageConsumer) idle.createConsumer(idle.createQueue(queue));
+      // A consumer that does not pull gets its first message a little later.
+      while (waiting.getMessageSize() == 0) Thread.sleep(10);
       MessageConsumer consumer = busy.createConsumer(busy.createQueue(queue));
       int received = 0;
       while (received < 29 && consumer.receive(20_000) != null) received += 1;
