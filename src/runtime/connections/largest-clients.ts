@@ -30,7 +30,12 @@ export function disconnectLargest(
     .reverse()
     .sort((a, b) => b.size - a.size);
   let left = bytes;
-  let chosen = all.filter(({ size }) => size >= HELD_BYTES_MIN && (left -= size) + size > 0);
+  let chosen: typeof all = [];
+  for (const one of all) {
+    if (left <= 0 || one.size < HELD_BYTES_MIN) break;
+    chosen.push(one);
+    left -= one.size;
+  }
   if (chosen.length === 0 && isLastResort && all.length > UNCOUNTED.clientsMin)
     chosen = all.slice(0, UNCOUNTED.part * all.length);
   for (const { connection, size } of chosen) disconnectForMemory(connection, size);
