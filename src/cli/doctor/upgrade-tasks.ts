@@ -106,7 +106,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   {
     when: 'before',
     condition: 'a server has less than 4 GiB, and slow subscribers without durable sessions',
-    todo: 'Write `mqtt.localQueuesSizeMax` in both profiles if they need more than a sixteenth of the memory. They had twice as much.',
+    todo: 'Write `mqtt.localQueuesSizeMax` in both profiles if they need more than a sixteenth of the memory. They had an eighth, up to 256 MiB.',
     concerns: null,
   },
   {
