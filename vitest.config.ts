@@ -40,7 +40,7 @@ const sharesProcesses = ['standard', 'slow'].includes(process.env['TEST_SUITE'] 
 /** Files that replace modules or globals, or otherwise need a process of their own. */
 const ISOLATED = [
   'test/web/*.test.ts',
-  'test/io/{ldap/host-addresses,net/many-certificates,platform/contract,store/free-list}.test.ts',
+  'test/io/{ldap/host-addresses,net/many-certificates,platform/contract,side-process/side-process,store/free-list}.test.ts',
   'test/cli/{commands,decide-auto,queue-texts}.test.ts',
   'test/server/{operators/access-batch,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
