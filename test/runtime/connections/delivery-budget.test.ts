@@ -56,7 +56,7 @@ test.each([
     await publish('fast', LARGE);
     const slow = numbers(10).map((n) => subscriber(`slow-${n}`, `${prefix}t${n}`));
     for (const n of numbers(10)) await publish(`t${n}`, LARGE);
-    expect([use().waiting, use().bytes < BUDGET / 2]).toEqual([8, true]);
+    expect([use().waiting, use().bytes < BUDGET / 2]).toEqual([7, true]);
     await publish('fast', LARGE);
     expect(messagesOf(fast)).toBe(2);
     for (const client of slow) client.startReading();
@@ -86,11 +86,34 @@ test('a new client gets a large message while fast clients are busy all the time
   expect([fast.map(messagesOf), messagesOf(late)]).toEqual([[7, 7, 7], 1]);
 });
 
+test.each([
+  ['an ordinary day', false],
+  ['a memory alarm', true],
+])('during %s, a new client does not wait for slow ones that have large messages', async (_, isAlarm) => {
+  const { server, subscriber, publish } = await serving();
+  const slow = numbers(2).map((n) => subscriber(`slow-${n}`, `t${n}`));
+  for (const topic of ['t0', 't1', 't0', 't1']) await publish(topic, LARGE, 1_000);
+  subscriber('new', 'next').send(v5.disconnect());
+  for (const _ of numbers(3)) await publish('next', LARGE);
+  const late = server.client();
+  late.send(v5.connect('new', v5.lasting(3_600)));
+  server.proposals.commit();
+  if (isAlarm) server.connections.memoryAlarm.raise();
+  let received = 0;
+  for (const messageId of [1, 2, 3]) {
+    await server.clock.runUntil(() => false, 300);
+    received += messagesOf(late);
+    late.send(v5.ack('puback', messageId));
+    server.proposals.commit();
+  }
+  expect([received, slow.map(messagesOf)]).toEqual([3, [1, 1]]);
+});
+
 test('a member of a group that waits for a large message still gets those with QoS 0', async () => {
   const { server, subscriber, publish, use } = await serving();
-  for (const n of numbers(2)) subscriber(`slow-${n}`, `t${n}`);
+  for (const n of numbers(3)) subscriber(`slow-${n}`, `t${n}`);
   const member = subscriber('member', '$share/g/work', true);
-  for (const topic of ['t0', 't1', 'work']) await publish(topic, LARGE);
+  for (const topic of ['t0', 't1', 't2', 'work']) await publish(topic, LARGE);
   v5.connected(server, 'sensor').send(v5.publish('work', 'small'));
   await server.clock.runUntil(() => false, 300);
   expect([use().waiting, messagesOf(member)]).toEqual([1, 1]);
@@ -98,13 +121,13 @@ test('a member of a group that waits for a large message still gets those with Q
 
 test('a client that reads nothing is disconnected if others wait for its memory', async () => {
   const { server, subscriber, publish } = await serving();
-  const stalled = numbers(2).map((n) => subscriber(`stalled-${n}`, `t${n}`));
-  for (const n of numbers(2)) await publish(`t${n}`, LARGE);
+  const stalled = numbers(3).map((n) => subscriber(`stalled-${n}`, `t${n}`));
+  for (const n of numbers(3)) await publish(`t${n}`, LARGE);
   const waiting = subscriber('waiting', 'next', true);
   await publish('next', LARGE);
   expect(messagesOf(waiting)).toBe(0);
   await server.clock.runUntil(() => false, STALL_MS + 1_000);
-  expect([stalled.map(({ isOpen }) => isOpen), messagesOf(waiting)]).toEqual([[false, false], 1]);
+  expect([stalled.map(({ isOpen }) => isOpen), messagesOf(waiting)]).toEqual([[false, false, false], 1]);
 });
 
 test('consumers with a large prefetch share the deliveries without an outcome, and a new one still gets some', async () => {
@@ -161,7 +184,7 @@ test("consumers that never acknowledge don't take the batch of a program that co
   const budget = new DeliveryBudget(new SimClock(), () => 64 * 1024 * 1024);
   const take = (wanted: number): number => {
     let unsettled = 0;
-    const output = { holder: null, isFast: false, onContended: () => undefined };
+    const output = { holder: null, pace: 'unknown', onContended: () => undefined };
     const account = new ConsumerAccount({ budget, output, unsettled: () => unsettled });
     for (; unsettled < wanted && account.credit > 0; account.lent()) unsettled += 1;
     return unsettled;
@@ -173,7 +196,7 @@ test("consumers that never acknowledge don't take the batch of a program that co
 test('at a memory alarm, consumers give back the large messages that they have not sent, and take turns', () => {
   let bytesMax = BUDGET;
   const budget = new DeliveryBudget(new SimClock(), () => bytesMax);
-  const output = { holder: null, isFast: true, onContended: () => undefined };
+  const output = { holder: null, pace: 'fast', onContended: () => undefined };
   const message = { payload: Buffer.from(LARGE), bytes: LARGE.length };
   const accounts = numbers(3).map(() => new ConsumerAccount({ budget, output }));
   const assign = (account: ConsumerAccount): boolean => {
@@ -184,5 +207,5 @@ test('at a memory alarm, consumers give back the large messages that they have n
   bytesMax = 0;
   expect(accounts.map(({ credit }) => credit)).toEqual([0, 0, 0]);
   for (const account of accounts) account.sentAll();
-  expect(accounts.map(assign)).toEqual([true, false, false]);
+  expect(accounts.map(assign)).toEqual([true, true, false]);
 });

@@ -7,6 +7,7 @@ import {
   type Account,
   type Body,
   type DeliveryBudget,
+  type Pace,
   type Waiter,
 } from './delivery-budget.ts';
 import type { OutputAccount } from './output-account.ts';
@@ -16,7 +17,7 @@ const ASSIGNED_BYTES_MAX = 1024 * 1024;
 
 export type ConsumerAccountDeps = Readonly<{
   budget: DeliveryBudget;
-  output: Pick<OutputAccount, 'holder' | 'isFast' | 'onContended'>;
+  output: Pick<OutputAccount, 'holder' | 'pace' | 'onContended'>;
   /** Returns the number of its deliveries without an outcome. */
   unsettled?: () => number;
   /** It may have memory again. */
@@ -44,8 +45,8 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     this.retry = () => (this.#isEnded ? undefined : deps.retry?.());
   }
 
-  get isFast(): boolean {
-    return this.#deps.output.isFast;
+  get pace(): Pace {
+    return this.#deps.output.pace;
   }
 
   get largeBytes(): number {

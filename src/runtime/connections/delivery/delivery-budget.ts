@@ -6,8 +6,9 @@
  *     unsettled   a quarter: deliveries without an outcome
  *
  * Of the last two, a client may have a share of what is still free. So slow clients get less and less, and there is always
- * some left for a fast one. A large message waits for its turn. Accounts report what they add, and are recounted from time
- * to time, so sending and acknowledging cost almost nothing. Source: docs/reference/limits.md, "Memory".
+ * some left for a fast one. A large message waits for its turn. One further body is for a client that is not known to be slow,
+ * even during a memory alarm. Accounts report what they add, and are recounted from time to time,
+ * so sending and acknowledging cost almost nothing. Source: docs/reference/limits.md, "Memory".
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import type { Holder } from '../memory-budget.ts';
@@ -17,7 +18,7 @@ export const LARGE_BYTES = 64 * 1024;
 /** The memory of a delivery without an outcome. */
 export const DELIVERY_BYTES = 850;
 
-/** Slow clients, and those that have had no large message yet, may use this part of the memory for large bodies. */
+/** Clients that are not known to be fast may use this part of the memory for large bodies. */
 const SLOW_PART = 1 / 2;
 const BACKLOG_SHARE = 1 / 16;
 const UNSETTLED_SHARE = 4;
@@ -28,17 +29,20 @@ const RECOUNT = { part: 1 / 32, ms: 250, whileWaitingMs: 10 } as const;
 
 export type Body = { readonly bytes: number; holders: number };
 
+/** How a client took its last large body. */
+export type Pace = 'unknown' | 'fast' | 'slow';
+
 export interface Account {
   readonly holder: Holder;
   /** Its part of the large bodies. */
   readonly largeBytes: number;
-  readonly isFast: boolean;
+  readonly pace: Pace;
   /** Releases the bodies that it has sent, and returns what else it holds. `isContended`: others wait for large bodies. */
   recount(isContended: boolean): Readonly<{ small: number; unsettled: number }>;
 }
 
 /** `turn`: it may take one large message before those that wait. */
-export type Waiter = { readonly retry: () => void; readonly isFast: boolean; hasTurn: boolean };
+export type Waiter = { readonly retry: () => void; readonly pace: Pace; hasTurn: boolean };
 
 /** Returns how many more deliveries a consumer with this many may get of these free bytes. */
 const shareOf = (freeBytes: number, unsettled: number): number =>
@@ -58,6 +62,8 @@ export class DeliveryBudget {
   readonly #bytes = { large: 0, small: 0, unsettled: 0 };
   /** The part of the large bodies that fast clients had at the last recount. */
   #fastBytes = 0;
+  /** The body that is held beyond the limits. */
+  #spare: Body | null = null;
   #addedBytes = 0;
   #timer: Readonly<{ ms: number; cancel: Cancel }> | null = null;
 
@@ -110,7 +116,9 @@ export class DeliveryBudget {
     // Bodies that were sent count until a recount, which is frequent only while consumers wait.
     if (this.#forLarge.size === 0 && !this.#mayPass(waiter, body) && !this.#hasSlowSpace()) this.#recount();
     const isNext = waiter.hasTurn || this.#forLarge.size === 0;
-    if (this.#mayPass(waiter, body) || (isNext && this.#hasSlowSpace())) {
+    const fits = this.#mayPass(waiter, body) || (isNext && this.#hasSlowSpace());
+    if (fits || this.#mayTakeSpare(waiter)) {
+      if (!fits) this.#spare = body;
       waiter.hasTurn = false;
       this.#forLarge.delete(waiter);
       return true;
@@ -146,7 +154,9 @@ export class DeliveryBudget {
 
   release(body: Body): void {
     body.holders -= 1;
-    if (body.holders === 0) this.#bytes.large -= body.bytes;
+    if (body.holders > 0) return;
+    this.#bytes.large -= body.bytes;
+    if (this.#spare === body) this.#spare = null;
   }
 
   /** Call this after the account has noted the bytes. */
@@ -167,13 +177,22 @@ export class DeliveryBudget {
   }
 
   /** A fast client does not wait behind slow ones, and a body that is held costs nothing more. */
-  #mayPass({ isFast }: Waiter, { holders }: Body): boolean {
-    return (isFast || holders > 0) && this.#hasSpace();
+  #mayPass({ pace }: Waiter, { holders }: Body): boolean {
+    return (pace === 'fast' || holders > 0) && this.#hasSpace();
+  }
+
+  #mayTakeSpare({ pace }: Waiter): boolean {
+    return pace !== 'slow' && this.#spareBytes === 0;
+  }
+
+  /** A body that was admitted is not always taken. */
+  get #spareBytes(): number {
+    return this.#spare === null || this.#spare.holders === 0 ? 0 : this.#spare.bytes;
   }
 
   #hasSpace(promised = 0): boolean {
     const bytes = this.#bytes.large + promised;
-    return bytes === 0 || bytes < this.#bytesMax() / 2;
+    return bytes === 0 || bytes - this.#spareBytes < this.#bytesMax() / 2;
   }
 
   /** The bodies of fast clients don't count towards `SLOW_PART`, because they could keep it full permanently. */
@@ -189,8 +208,8 @@ export class DeliveryBudget {
       const { small, unsettled } = account.recount(this.#forLarge.size > 0);
       total.small += small;
       total.unsettled += unsettled;
-      const { largeBytes, isFast } = account;
-      if (isFast) this.#fastBytes += largeBytes;
+      const { largeBytes, pace } = account;
+      if (pace === 'fast') this.#fastBytes += largeBytes;
       if (small + unsettled + largeBytes === 0) this.#accounts.delete(account);
     }
     Object.assign(this.#bytes, total);
@@ -209,11 +228,14 @@ export class DeliveryBudget {
     const due = [...this.#forUnsettled];
     this.#forUnsettled.clear();
     let promised = 0;
+    let spareTaker: Waiter | null = null;
     for (const [waiter, body] of this.#forLarge) {
       if (!this.#mayPass(waiter, body)) {
-        if (!this.#hasSlowSpace(promised)) continue;
-        waiter.hasTurn = true;
-        promised += body.bytes;
+        if (this.#hasSlowSpace(promised)) {
+          waiter.hasTurn = true;
+          promised += body.bytes;
+        } else if (spareTaker === null && this.#mayTakeSpare(waiter)) spareTaker = waiter;
+        else continue;
       }
       this.#forLarge.delete(waiter);
       due.push(waiter);

@@ -1,7 +1,7 @@
 /** Counts what was written to one connection and is not sent yet, for the `DeliveryBudget`. */
 import type { Clock } from '../../../base/index.ts';
 import type { Holder } from '../memory-budget.ts';
-import { LARGE_BYTES, type Account, type Body, type DeliveryBudget } from './delivery-budget.ts';
+import { LARGE_BYTES, type Account, type Body, type DeliveryBudget, type Pace } from './delivery-budget.ts';
 
 /** A shorter piece is never a view of a large body. */
 const VIEW_BYTES_MIN = 2048;
@@ -23,7 +23,7 @@ export type OutputAccountDeps = Readonly<{
 export class OutputAccount implements Account {
   readonly holder: Holder;
   readonly onContended: () => void;
-  isFast = false;
+  pace: Pace = 'unknown';
   readonly #deps: OutputAccountDeps;
   /** The oldest first. */
   readonly #large: Written[] = [];
@@ -62,7 +62,7 @@ export class OutputAccount implements Account {
     for (let [first] = this.#large; first !== undefined; [first] = this.#large) {
       const isLate = clock.now() - first.at > FAST_MS;
       const isSent = first.until <= sentBytes;
-      if (isLate || (isSent && first.bytes >= LARGE_BYTES)) this.isFast = !isLate;
+      if (isLate || (isSent && first.bytes >= LARGE_BYTES)) this.pace = isLate ? 'slow' : 'fast';
       if (!isSent) break;
       this.#large.shift();
       budget.release(first.body);
