@@ -105,6 +105,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
+    condition: 'you have raised `mqtt.backlogSizeMax` for bursts of QoS 0',
+    todo: 'Give each server 512 times that much memory, or subscribe with QoS 1. A backlog now also has to fit the [memory for deliveries](../reference/limits.md#memory).',
+    concerns: ({ profile }) => profile.mqtt.backlogSizeMax > 1024 * 1024,
+  },
+  {
+    when: 'before',
     condition: 'a server has less than 4 GiB, and slow subscribers without durable sessions',
     todo: 'Write `mqtt.localQueuesSizeMax` in both profiles if they need more than a sixteenth of the memory. They had an eighth, up to 256 MiB.',
     concerns: null,
