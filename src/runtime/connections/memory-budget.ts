@@ -16,6 +16,10 @@ export type Holder = Readonly<{
   login: Readonly<{ identity: ClientIdentity | null }>;
 }>;
 
+/** The setting that limits the unfinished messages of one connection. */
+export const connectionLimitKey = (amqp: AmqpOptions): 'messageSizeMax' | 'transactionSizeMax' =>
+  amqp.messageSizeMax > amqp.transactionSizeMax ? 'messageSizeMax' : 'transactionSizeMax';
+
 /** Memory that all connections share. */
 export class MemoryPool {
   readonly #name: string;
@@ -108,7 +112,7 @@ export class MemoryBudget {
   /** Returns null, or else the limit that was reached. `part`: how much of each limit may be in use afterwards. */
   take(bytes: number, part = 1): string | null {
     const { amqp } = this.#shared;
-    const key = amqp.messageSizeMax > amqp.transactionSizeMax ? 'messageSizeMax' : 'transactionSizeMax';
+    const key = connectionLimitKey(amqp);
     const share = this.#isPool ? amqp.unfinishedSizeMax / 2 : 0;
     if (this.#bytes + bytes > part * Math.max(amqp[key], share))
       return share > amqp[key]

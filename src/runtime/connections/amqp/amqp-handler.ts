@@ -15,6 +15,7 @@ import {
 import type { Connection } from '../connection.ts';
 import type { CloseAction, DisconnectReason } from '../disconnect-reason.ts';
 import { JmsHandler, type JmsHandlerDeps } from '../jms/jms-handler.ts';
+import { connectionLimitKey } from '../memory-budget.ts';
 import { exceptionsFor } from './client-exceptions.ts';
 import { ConnectedClient } from './connected-client.ts';
 import { Refusal } from '../jms/errors.ts';
@@ -123,7 +124,7 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
   /** A client can send on many links in turn, and waiting would finish none of those messages. */
   #takeUnfinished(bytes: number): string | null {
     const { amqp: limits } = this.deps.context;
-    const key = limits.messageSizeMax > limits.transactionSizeMax ? 'messageSizeMax' : 'transactionSizeMax';
+    const key = connectionLimitKey(limits);
     if (this.#unfinishedBytes + bytes > limits[key]) return `amqp.${key} is ${limits[key]}`;
     this.#unfinishedBytes += bytes;
     return null;
