@@ -68,7 +68,7 @@ import { briefStatusOf } from './api/status.ts';
 import { WorstQueues } from './monitoring/worst-queues.ts';
 import { HistoryReplication } from './queues/history-replication.ts';
 import { QueueMeter } from './queues/queue-meter.ts';
-import { groupNamed, monitoredSubscriptions } from './queues/shared-subscriptions.ts';
+import { queueNamed, monitoredSubscriptions } from './queues/shared-subscriptions.ts';
 import { PairStatusFeed } from './web/pair-status-feed.ts';
 import { WebSessions } from './web/web-sessions.ts';
 import { otherPageOf } from './web-addresses.ts';
@@ -168,7 +168,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const historyReplication = new HistoryReplication({
     ...{ rpc, clock },
     history: queueMeter.history,
-    exists: (name) => groupNamed(broker, name) !== null,
+    exists: (name) => queueNamed(broker, name) !== null,
     pairTime: () => queueMeter.now(),
   });
   closeLater(() => historyReplication.update('STOPPED'));

@@ -16,7 +16,7 @@ import type { DeclaredQueues } from './declared-queues.ts';
 import { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 import { EMPTY_STATE, type StateReader } from './checkpoint/state-reader.ts';
 import type { GroupDispatch } from './groups/group-dispatch.ts';
-import type { Subscriber } from './groups/groups.ts';
+import type { SharedSubscription } from './groups/shared-subscription.ts';
 import { type MessageContent, Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
 import { QUEUE_PREFIX, readerClientId } from './operations/declared-queue.ts';
 import { GeneratedHeaders } from './operations/generated-headers.ts';
@@ -26,6 +26,8 @@ import { OperationError } from './operations/operation-error.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import type { DirectSend } from './operations/submission.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
+import type { Backlog } from './queues/backlog.ts';
+import type { Queue } from './queues/queue.ts';
 import type { ClientDrops } from './queues/client-drops.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
@@ -37,8 +39,7 @@ import type {
   RetainedEntry,
   RetainedStore,
 } from './retained/retained-store.ts';
-import type { Recipients } from './route-cache.ts';
-import { Session } from './sessions/session.ts';
+import { type ForwardQueue, Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
 import { digestOf } from './state-digest.ts';
 import { StateMemory } from './state-memory.ts';
@@ -146,10 +147,14 @@ export class Broker {
 
   /** All work so far, for the budget of a turn: `steps`, removed messages, dispatch and selectors. */
   get work(): number {
-    const { checkpoints, locals, groups } = this.#state;
+    const { checkpoints, locals, registry } = this.#state;
     const removed = checkpoints.totals.removals + locals.totals.removals / LOCAL_REMOVALS_PER_STEP;
     return (
-      this.steps + this.#earlierWork + removed + groups.steps + this.selectorSteps / SELECTOR_STEPS_PER_STEP
+      this.steps +
+      this.#earlierWork +
+      removed +
+      registry.dispatch.steps +
+      this.selectorSteps / SELECTOR_STEPS_PER_STEP
     );
   }
 
@@ -247,7 +252,7 @@ export class Broker {
       Message.compactTogether(session.queue.since(progress.compactThrough));
       progress.compactThrough = session.queue.next;
     }
-    this.#state.groups.compact();
+    this.#state.registry.compact();
     return this.#state.checkpoints.takeChanges();
   }
 
@@ -338,10 +343,10 @@ export class Broker {
     return clientsIn(this.#state.sessions.all());
   }
 
-  /** The owners of all durable queues. They may start and end during the iteration. */
-  *holders(): Iterable<Subscriber> {
+  /** All durable backlogs. They may start and end during the iteration. */
+  *backlogs(): Iterable<Backlog> {
     yield* this.#state.sessions.all();
-    yield* this.#state.groups.withDurableQueue();
+    yield* this.#state.registry.durable();
   }
 
   /** The durable sessions that began after `opId`. */
@@ -402,10 +407,10 @@ export class Broker {
 
   /** A JMS client may send before the queue that it creates is committed. */
   #timeToLiveAt(address: string): number {
-    const { router, groups } = this.#state;
+    const { router, registry } = this.#state;
     if (!this.#applier.queues.isMissing(address)) return router.timeToLiveAt(address);
     const name = address.slice(QUEUE_PREFIX.length);
-    return this.queues.deadLetterQueues.has(name) ? 0 : groups.policyOfNew(name).timeToLive;
+    return this.queues.deadLetterQueues.has(name) ? 0 : registry.dispatch.policyOfNew(name).timeToLive;
   }
 
   /** True if a client, a group or a queue would get a message of this address. */
@@ -423,9 +428,21 @@ export class Broker {
     return this.#state.duplicateIds;
   }
 
-  /** The sessions and groups that would get a message of this address now. */
-  recipientsOf(address: string): Recipients {
-    return this.#state.router.recipientsOf(address);
+  /** Those that would get a message of this address now. */
+  *recipientsOf(address: string): Iterable<Backlog> {
+    const { sessions, queues } = this.#state.router.recipientsOf(address);
+    yield* queues;
+    for (const { session } of sessions) yield session;
+  }
+
+  /** Their number. */
+  recipientCount(address: string): number {
+    return this.#state.router.recipientCount(address);
+  }
+
+  /** True if a queue of this address leaves out the messages of its own client. */
+  hasNoLocalAt(address: string): boolean {
+    return this.#state.router.recipientsOf(address).queues.some(({ filter }) => filter?.isNoLocal === true);
   }
 
   /** See `Router.observer`. Null and `load` remove it. */
@@ -472,20 +489,35 @@ export class Broker {
   }
 
   /** Lets this server read a declared queue. Returns null if there is none of this name that it may read. */
-  attachReader(name: string): Session | null {
+  attachReader(name: string): ForwardQueue | null {
     const reader = this.#state.sessions.get(readerClientId(name));
     if (reader !== null) reader.isAttached = true;
     return reader;
   }
 
-  /** Distributes the messages of shared subscriptions on the active server. */
+  /** Distributes the messages of all queues on the active server. */
   get groupDispatch(): GroupDispatch {
-    return this.#state.groups;
+    return this.#state.registry.dispatch;
   }
 
-  /** For reports on queues and shared subscriptions. `load` replaces this object. */
-  get groups(): Pick<State['groups'], 'at' | 'queue' | 'named' | 'withDurableQueue'> {
-    return this.#state.groups;
+  /** The declared queue of this name that clients read; null if there is none. `queues` has its declaration. */
+  queue(name: string): Queue | null {
+    return this.#state.registry.queue(name);
+  }
+
+  /** The queue that operations name with this op ID; null if it was purged or has ended. */
+  queueAt(opId: OpId): Queue | null {
+    return this.#state.registry.at(opId);
+  }
+
+  /** The queues that clients share and both servers have. They may start and end during the iteration. */
+  durableQueues(): Iterable<Queue> {
+    return this.#state.registry.durable();
+  }
+
+  /** Null if there is none. */
+  sharedSubscription(names: SharedFilter): Pick<SharedSubscription, 'queue'> | null {
+    return this.#state.registry.subscription(names);
   }
 
   /** Attaches a connection to the client's durable session, which must exist. */
@@ -514,7 +546,7 @@ export class Broker {
     session.isAttached = false;
     session.takeTransient();
     session.pendingQos0.length = 0;
-    this.#state.groups.detach(session, isLost, isSilent);
+    this.#state.registry.dispatch.detach(session, isLost, isSilent);
     if (!this.#local.delete(session)) return;
     this.#state.router.leave(session);
     session.queue.end();

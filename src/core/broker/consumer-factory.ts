@@ -1,10 +1,10 @@
 /**
- * Opens consumers of declared queues and of topics. A consumer of a topic reads a group that only the active server
+ * Opens consumers of declared queues and of topics. A consumer of a topic reads a queue that only the active server
  * knows, which ends with its last consumer.
  */
 import { required } from '../../base/index.ts';
-import type { Group } from './groups/group.ts';
-import { MessageFilter, selectorFrom } from './groups/message-filter.ts';
+import type { Queue } from './queues/queue.ts';
+import { MessageFilter, selectorFrom } from './queues/message-filter.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import type { State } from './state.ts';
 import { ConsumerMember } from './consumers/consumer-member.ts';
@@ -23,27 +23,27 @@ export type LocalSubscription = Readonly<{
 }>;
 
 export class ConsumerFactory {
-  readonly #state: Pick<State, 'groups' | 'router'>;
-  readonly #subscriptions = new Map<string, Readonly<{ subscription: LocalSubscription; group: Group }>>();
+  readonly #state: Pick<State, 'registry' | 'router'>;
+  readonly #subscriptions = new Map<string, Readonly<{ subscription: LocalSubscription; queue: Queue }>>();
 
-  constructor(state: Pick<State, 'groups' | 'router'>) {
+  constructor(state: Pick<State, 'registry' | 'router'>) {
     this.#state = state;
   }
 
   /** The queue must exist, and clients must read it. */
   ofQueue(name: string, selector: string | null, options: ConsumerOptions): QueueConsumer {
-    const { groups } = this.#state;
-    const group = required(groups.queue(name), 'the queue of a consumer');
+    const { registry } = this.#state;
+    const queue = required(registry.queue(name), 'the queue of a consumer');
     return new ConsumerMember(options, selectorFrom(selector, 'queue'), {
-      groups,
-      group,
-      leave: (member) => group.leave(member),
+      dispatch: registry.dispatch,
+      queue,
+      leave: (member) => queue.leave(member),
     });
   }
 
   /** Returns null if the subscription exists with another filter or selector. */
   ofTopic(subscription: LocalSubscription, options: ConsumerOptions): QueueConsumer | null {
-    const { groups, router } = this.#state;
+    const { registry, router } = this.#state;
     const { name, filter, selector, noLocalFor, bounds } = subscription;
     const found = this.#subscriptions.get(name);
     if (
@@ -51,20 +51,16 @@ export class ConsumerFactory {
       (found.subscription.filter !== filter || found.subscription.selector !== selector)
     )
       return null;
-    const group =
-      found?.group ??
-      router.openLocalGroup(
-        { group: name, filter },
-        MessageFilter.of(selector, 'revised', noLocalFor),
-        bounds,
-      );
-    if (found === undefined) this.#subscriptions.set(name, { subscription, group });
+    const queue =
+      found?.queue ??
+      router.openTopic({ group: name, filter }, MessageFilter.of(selector, 'revised', noLocalFor), bounds);
+    if (found === undefined) this.#subscriptions.set(name, { subscription, queue });
     return new ConsumerMember(options, null, {
-      groups,
-      group,
+      dispatch: registry.dispatch,
+      queue,
       leave: (member) => {
-        router.leaveLocalGroup(group, member);
-        if (group.memberCount === 0) this.#subscriptions.delete(name);
+        router.leaveTopic(queue, member);
+        if (queue.members.size === 0) this.#subscriptions.delete(name);
       },
     });
   }

@@ -10,7 +10,7 @@ import type { Op } from './operations/op.ts';
 import { countOf, type TransactedWork } from './operations/submission.ts';
 import type { SharedFilter } from './operations/subscription.ts';
 import { END_MAX } from './queues/durable-queue.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import { GROUP_STEPS, type Router } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
@@ -24,7 +24,7 @@ const SETTLED_STEPS = 0.5;
 const SELECTOR_STEPS = 1_000;
 
 export function costOf(op: Op, state: State): number {
-  const { branches, groups, router, sessions, wills } = state;
+  const { branches, registry, router, sessions, wills } = state;
   switch (op.type) {
     case 'publish':
     case 'receive':
@@ -60,7 +60,7 @@ export function costOf(op: Op, state: State): number {
     case 'endQueue':
       return GROUP_STEPS + costOfEnd(queueNamed(op.name, state));
     case 'purgeQueue': {
-      const durable = groups.at(op.queue)?.durable;
+      const durable = registry.at(op.queue)?.record;
       const removed = durable ? Math.min(durable.queue.length, END_MAX) + durable.failures.size : 0;
       return GROUP_STEPS + removed * SETTLED_STEPS;
     }
@@ -101,21 +101,21 @@ const costOfEnd = (queue: MessageQueue | undefined): number =>
 
 /** A message is read and copied when it becomes a dead letter. Those that fail may be the largest of their queue. */
 function costOfDeadLetters(op: Extract<Op, { type: 'requeue' | 'fail' }>, state: State): number {
-  const durable = (op.type === 'requeue' ? state.groups.at(op.queue) : state.groups.queue(op.name))?.durable;
-  const queue = op.type === 'requeue' ? durable?.queue : queueNamed(op.name, state);
+  const found = op.type === 'requeue' ? state.registry.at(op.queue) : state.registry.queue(op.name);
+  const queue = op.type === 'requeue' ? found?.messages : queueNamed(op.name, state);
   const average = queue === undefined ? 0 : queue.bytes / Math.max(queue.length, 1);
   const bytesOf = (number: number): number => {
-    const unacked = durable?.source.unackedOf(number);
+    const unacked = found?.deliveryOf(number);
     if (unacked) return unacked.bytes;
     // It has just been found expired, so its page is in memory.
-    const queued = durable?.queue.get(number);
+    const queued = found?.messages.get(number);
     return queued ? queuedBytes(queued) : average;
   };
   return op.numbers.reduce((sum, number) => sum + 2 + bytesOf(number) / STEP_BYTES, 0);
 }
 
-const queueNamed = (name: string, { groups, sessions }: State): MessageQueue | undefined =>
-  (groups.queue(name)?.durable ?? sessions.get(readerClientId(name)))?.queue;
+const queueNamed = (name: string, { registry, sessions }: State): MessageQueue | undefined =>
+  (registry.queue(name) ?? sessions.get(readerClientId(name)))?.messages;
 
 const costOfFilters = (filters: readonly SharedFilter[]): number =>
   filters.reduce((sum, { group }) => sum + (group === null ? SUBSCRIPTION_STEPS : GROUP_STEPS), 1);

@@ -141,7 +141,7 @@ export class DamagedQueues {
   }
 
   *#owners(): Generator<Owner> {
-    const { sessions, groups, ready } = this.#state;
+    const { sessions, registry, ready } = this.#state;
     for (const session of sessions.all()) {
       const { queue, clientId, declared } = session;
       if (queue instanceof DurableQueue)
@@ -152,19 +152,19 @@ export class DamagedQueues {
           resume: () => ready.add(session),
         };
     }
-    for (const { durable, declared, names, dispatcher } of groups.withDurableQueue())
-      if (durable !== null)
+    for (const { record, source, declared, names, dispatcher } of registry.durable())
+      if (record !== null)
         yield {
-          queue: durable.queue,
+          queue: record.queue,
           name: () =>
             declared === null
               ? named('shared subscription', `${names.group ?? ''}/${names.filter}`)
               : named('queue', declared.name),
-          removal: (numbers) => ({ type: 'settleShared', group: durable.opId, numbers }),
+          removal: (numbers) => ({ type: 'settleShared', group: record.opId, numbers }),
           resume: () => {
             // Cursors and the index have passed over the damaged messages.
-            durable.source.index?.clear();
-            durable.source.reread(0, durable.queue.next);
+            source.index?.clear();
+            source.reread(0, record.queue.next);
             dispatcher.onMessageAdded();
           },
         };

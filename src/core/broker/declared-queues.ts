@@ -1,6 +1,6 @@
 /**
- * The declared queues. Those that clients read are groups, and those that the active server
- * reads are sessions without a client. Source: operations/declared-queue.ts.
+ * The declared queues, with their origins and terms. Clients read a `Queue`. A `ForwardQueue` is stored as a session, because it has
+ * the same QoS 2 state. Source: operations/declared-queue.ts.
  */
 import { queueBytes } from './checkpoint/state-bytes.ts';
 import { matchesPattern, required } from '../../base/index.ts';
@@ -29,7 +29,7 @@ import type { Op } from './operations/op.ts';
 import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operations/queue-terms.ts';
 import { plainSubscription } from './operations/subscription.ts';
 import type { DurableQueue } from './queues/durable-queue.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import { isFullFor, type Limits } from './queues/overflow.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { QueueOwners } from './queue-owners.ts';
@@ -44,7 +44,7 @@ export type DeclaredQueueView = DeclaredQueue &
   Readonly<{ queue: MessageQueue; opId: OpId; origin: QueueOrigin }>;
 
 type Failure = Extract<Op, { type: 'fail' }>;
-type QueueState = Pick<State, 'checkpoints' | 'drops' | 'groups' | 'router' | 'sessions'>;
+type QueueState = Pick<State, 'checkpoints' | 'drops' | 'registry' | 'router' | 'sessions'>;
 
 /** True if two subscriptions get the same messages. */
 export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
@@ -212,7 +212,7 @@ export class DeclaredQueues {
     const previous = this.#at(queue);
     if (previous === null)
       return this.all().some((other) => opIdText(other.opId) === opIdText(queue)) ? 'refused' : 'absent';
-    const messages = this.#state.groups.at(queue)?.applyPurge(opId) ?? 0;
+    const messages = this.#state.registry.at(queue)?.applyPurge(opId) ?? 0;
     this.#storeTerms(previous, null);
     this.#storeTerms(null, this.#register(previous, previous.origin));
     return messages;
@@ -243,7 +243,7 @@ export class DeclaredQueues {
   restore({ declared, failures }: StoredQueue, origin: QueueOrigin, queue: DurableQueue): Session | null {
     const reader =
       declared.settings.readers === 'server' ? this.#state.sessions.restoreReader(declared, queue) : null;
-    if (reader === null) this.#state.groups.restoreQueue({ declared, failures }, queue);
+    if (reader === null) this.#state.registry.restoreQueue({ declared, failures }, queue);
     else this.#subscribeFilters(reader, declared);
     this.#register(declared, origin);
     return reader;
@@ -269,7 +269,7 @@ export class DeclaredQueues {
 
   /** The clients that have subscribed to the queue, including those that are not connected. */
   readersOf(name: string): readonly GroupMember[] {
-    return Array.from(this.#state.groups.queue(name)?.members ?? [], ([reader]) => reader);
+    return Array.from(this.#state.registry.queue(name)?.members ?? [], ([reader]) => reader);
   }
 
   /**
@@ -291,12 +291,12 @@ export class DeclaredQueues {
    */
   applyFail({ name, numbers, why, isFinal, at }: Failure, opId: OpId): boolean {
     const reader = this.#readerOf(name);
-    const group = this.#state.groups.queue(name);
-    if (reader === null && group === null) return false;
+    const queue = this.#state.registry.queue(name);
+    if (reader === null && queue === null) return false;
     const deadLetters =
-      group === null
+      queue === null
         ? numbers.flatMap((number) => (reader === null ? [] : this.#removeForDeadLetter(reader, number)))
-        : group.applyFail(numbers, isFinal);
+        : queue.applyFail(numbers, isFinal);
     // Only an earlier release proposes this for a dead letter.
     if (!isDeadLetterQueue(name)) this.addDeadLetters(deadLetters, { queue: name, why, at }, opId);
     return true;
@@ -304,10 +304,10 @@ export class DeclaredQueues {
 
   /** The same for the operation `requeue`. Returns false if no queue that clients read has its op ID. */
   applyRequeue(op: Extract<Op, { type: 'requeue' }>, opId: OpId): boolean {
-    const group = this.#state.groups.at(op.queue);
-    if (!group?.declared) return false;
-    const letter = { queue: group.declared.name, why: op.why, at: op.at };
-    this.addDeadLetters(group.applyRequeue(op), letter, opId);
+    const queue = this.#state.registry.at(op.queue);
+    if (!queue?.declared) return false;
+    const letter = { queue: queue.declared.name, why: op.why, at: op.at };
+    this.addDeadLetters(queue.applyRequeue(op), letter, opId);
     return true;
   }
 
@@ -340,7 +340,7 @@ export class DeclaredQueues {
   /** After a queue has come, changed or gone, tells it and the queues that it names whether they have dead letters. */
   #markDeadLetterQueues(previous: DeclaredQueueView | null, next: DeclaredQueueView | null): void {
     const mark = (name: string): void => {
-      const source = this.#state.groups.queue(name)?.durable?.source;
+      const source = this.#state.registry.queue(name)?.source;
       if (source !== undefined) source.hasDeadLetters = this.deadLetterQueues.has(name);
     };
     for (const value of this.deadLetterQueues.replace(previous, next))
@@ -351,7 +351,7 @@ export class DeclaredQueues {
 
   /** The queue with this op ID that clients read; null if there is none. */
   #at(queue: OpId): DeclaredQueueView | null {
-    const declared = this.#state.groups.at(queue)?.declared;
+    const declared = this.#state.registry.at(queue)?.declared;
     return declared ? this.get(declared.name) : null;
   }
 
@@ -370,7 +370,7 @@ export class DeclaredQueues {
     const reader = this.#readerOf(name);
     const { queue, opId } =
       reader === null
-        ? required(this.#state.groups.queue(name)?.durable, 'the group of a declared queue')
+        ? required(this.#state.registry.queue(name)?.record, 'the record of a declared queue')
         : { queue: reader.queue, opId: sessionOpId(reader) };
     const view = { name, settings, terms, origin, queue, opId };
     this.#byName.set(name, view);
@@ -404,7 +404,7 @@ export class DeclaredQueues {
   #add(name: string, message: Message, annotations: Uint8Array | null = null, limits?: Limits): void {
     const reader = this.#readerOf(name);
     if (reader !== null) this.#state.router.send(reader, message);
-    else this.#state.groups.queue(name)?.route(message, annotations, limits);
+    else this.#state.registry.queue(name)?.route(message, annotations, limits);
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Notices when many messages of a queue use up their failures in a short time. This is no part of the stored state. */
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 
 const [BURST_COUNT, BURST_MS] = [5, 60_000];
 

@@ -9,7 +9,7 @@
  *     queues/       where messages wait, which client gets the next one, and redelivery
  *     retained/     the last message of each topic, and how a subscriber gets up to a million of them
  *     sessions/     what is kept for a client: its queue, its QoS 2 state, its will
- *     groups/       shared subscriptions
+ *     groups/       all queues together, and shared subscriptions
  *     consumers/    consumers without a session, and their transactions
  *     xa/           prepared XA branches, and the outcomes of earlier ones
  *
@@ -62,9 +62,9 @@ export {
   encodeMessageProperties,
   type NamedProperties,
 } from './operations/message-properties.ts';
-export { Group } from './groups/group.ts';
-export { type Subscriber } from './groups/groups.ts';
-export { selectorFrom } from './groups/message-filter.ts';
+export type { Queue } from './queues/queue.ts';
+export type { Backlog } from './queues/backlog.ts';
+export { selectorFrom } from './queues/message-filter.ts';
 export { SELECTOR_STEPS_MAX } from './selector-budget.ts';
 export {
   jmsIdOf,
@@ -83,9 +83,9 @@ export {
   type ReplayBatch,
   type Will,
 } from './operations/op.ts';
-export { dropsAtShare, hasShare, holderOf, SHARE_FACTOR, storedSizeOf, type Holder } from './space-limits.ts';
+export { dropsAtShare, hasShare, SHARE_FACTOR, storedSizeOf } from './space-limits.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
-export { type MessageQueue } from './queues/queue.ts';
+export { type MessageQueue } from './queues/message-queue.ts';
 export { isOverdue, queuedBytes, queuedTimes, readMessage } from './checkpoint/stored-page.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 export { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
@@ -112,7 +112,7 @@ export { isFullFor } from './queues/overflow.ts';
 export { EMPTY_STATE, type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { DuplicateIds } from './duplicate-ids.ts';
 export { storedMessages } from './stored-messages.ts';
-export { type Session } from './sessions/session.ts';
+export { type ForwardQueue, type Session } from './sessions/session.ts';
 export { opIdText, type KeyChange } from './checkpoint/keys.ts';
 export {
   subscriptionKey,

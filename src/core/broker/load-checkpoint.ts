@@ -21,7 +21,7 @@ import {
 } from './checkpoint/keys.ts';
 import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
-import { groupFrom } from './groups/durable-group.ts';
+import { groupFrom } from './queues/queue-record.ts';
 import type { OpId } from './operations/message.ts';
 import { DurableQueue } from './queues/durable-queue.ts';
 import { retainedFrom } from './retained/retained-store.ts';
@@ -33,7 +33,7 @@ import { lockMessages } from './two-phase-commit.ts';
 
 /** Fills an empty state with the data from its checkpoint tracker's reader. `declared`: those of the state. */
 export function restore(state: State, declared: DeclaredQueues): void {
-  const { checkpoints, sessions: durable, retained, wills, time, access, groups, router } = state;
+  const { checkpoints, sessions: durable, retained, wills, time, access, registry, router } = state;
   const stored = new OpIdMap<ReturnType<typeof sessionFrom>>();
   const sessions = new OpIdMap<Session>();
   const queues = new OpIdMap<DurableQueue>();
@@ -64,17 +64,17 @@ export function restore(state: State, declared: DeclaredQueues): void {
     durable.restoreQos2(sessions.get(opId), qos2From(value)),
   );
   eachOf(checkpoints, KINDS.group, (opId, value) =>
-    groups.restoreDurable(groupFrom(value), queues.get(opId)),
+    registry.restoreShared(groupFrom(value), queues.get(opId)),
   );
   eachOf(checkpoints, KINDS.failures, (opId, value, key) => {
-    const { failures } = required(groups.at(opId)?.durable, 'the queue of a stored count of failures');
+    const { failures } = required(registry.at(opId)?.record, 'the queue of a stored count of failures');
     failures.restore(numberInKey(key), failuresFrom(value));
   });
   eachOf(checkpoints, KINDS.priorities, (opId, value) =>
-    required(groups.at(opId)?.durable, 'the queue of stored priorities').restorePriorities(value),
+    required(registry.at(opId)?.record, 'the queue of stored priorities').restorePriorities(value),
   );
   eachOf(checkpoints, KINDS.deliveryBounds, (opId, value) =>
-    required(groups.at(opId)?.durable, 'the queue of stored bounds').deliveryBounds.restore(value),
+    required(registry.at(opId)?.record, 'the queue of stored bounds').deliveryBounds.restore(value),
   );
   eachOf(checkpoints, KINDS.duplicateId, (opId, value) => state.duplicateIds.restore(opId, value));
   eachOf(checkpoints, KINDS.branch, (opId, value) => state.branches.restore(branchFrom(opId, value)));

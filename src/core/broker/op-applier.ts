@@ -5,7 +5,7 @@
  */
 import { QUEUES, unreachable } from '../../base/index.ts';
 import { DeclaredQueues } from './declared-queues.ts';
-import type { Group } from './groups/group.ts';
+import type { Queue } from './queues/queue.ts';
 import { type MessageContent, Message, type OpId } from './operations/message.ts';
 import { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } from './operations/op.ts';
 import { hasWildcard, type Subscription, wantsRetained } from './operations/subscription.ts';
@@ -37,7 +37,7 @@ type SessionOp = Extract<
   }
 >;
 
-type GroupOp = Extract<Op, { type: 'hand' | 'settleShared' | 'bring' | 'endShared' }>;
+type QueueOp = Extract<Op, { type: 'hand' | 'settleShared' | 'bring' | 'endShared' }>;
 
 const APPLIED: OpOutcome = { type: 'applied' };
 const ABSENT: OpOutcome = { type: 'absent' };
@@ -75,7 +75,7 @@ export class OpApplier {
         return this.submissions.transact(op, opId);
       case 'rememberSend':
         this.#state.duplicateIds.addResend(op, opId, op.at);
-        this.#state.groups.queue(op.address.slice(QUEUES.length))?.dispatcher.onRemembered(op.text);
+        this.#state.registry.queue(op.address.slice(QUEUES.length))?.dispatcher.onRemembered(op.text);
         return APPLIED;
       case 'trimHistories':
         this.#state.duplicateIds.forgetResends(op.resendIds);
@@ -129,10 +129,10 @@ export class OpApplier {
       case 'endIdleQueue':
         return { type: this.queues.endIdle(op.queue) };
       case 'boundDeliveries': {
-        const group = this.#state.groups.at(op.queue);
-        if (!group?.declared) return ABSENT;
-        group.durable?.deliveryBounds.apply(op.bounds);
-        group.dispatcher.onBoundsCommitted();
+        const queue = this.#state.registry.at(op.queue);
+        if (!queue?.declared) return ABSENT;
+        queue.record?.deliveryBounds.apply(op.bounds);
+        queue.dispatcher.onBoundsCommitted();
         return APPLIED;
       }
       case 'pauseQueue':
@@ -153,8 +153,8 @@ export class OpApplier {
       case 'settleShared':
       case 'bring':
       case 'endShared': {
-        const group = this.#state.groups.at(op.group);
-        return group === null ? ABSENT : this.#changeGroup(group, op, opId);
+        const queue = this.#state.registry.at(op.group);
+        return queue === null ? ABSENT : this.#changeQueue(queue, op, opId);
       }
       case 'configureSession':
       case 'endSession':
@@ -190,7 +190,7 @@ export class OpApplier {
       if (resumed.detachedAt === null) resumed.unsentFrom = resumed.queue.next;
       this.#state.sessions.setDetachedAt(resumed, null);
       resumed.replays.onReconnect(opId);
-      this.#state.groups.adoptBounds(resumed);
+      this.#state.registry.adoptBounds(resumed);
     } else if (op.expirySeconds > 0) {
       const { clientId, user, expirySeconds, queue } = op;
       this.#state.sessions.begin({ clientId, user, bounds: queue, expirySeconds, detachedAt: null }, opId);
@@ -234,7 +234,7 @@ export class OpApplier {
       // The previous active server may have sent any message in a declared queue.
       if (session.declared !== null) session.unsentFrom = session.queue.next;
       else if (session.detachedAt === null) this.#markDetached(session, at);
-    this.#state.groups.applyClaim(isTakeover ? at : null);
+    this.#state.registry.applyClaim(isTakeover ? at : null);
     return APPLIED;
   }
 
@@ -256,7 +256,7 @@ export class OpApplier {
         if (session.declared !== null) return ABSENT;
         session.bounds = op.queue;
         this.#state.sessions.markChanged(session);
-        this.#state.groups.adoptBounds(session);
+        this.#state.registry.adoptBounds(session);
         return APPLIED;
       case 'endSession':
         if (session.detachedAt !== op.detachedAt) return ABSENT;
@@ -311,11 +311,11 @@ export class OpApplier {
    * which is delivered immediately. For other filters, a replay begins.
    */
   replayRetained(session: Session, subscription: Subscription, through: OpId): void {
-    const { retained, router, ready, groups } = this.#state;
+    const { retained, router, ready, registry } = this.#state;
     const { filter } = subscription;
     // A queue's address may have a retained message from before the queue. Every reader would get it each time
     // it subscribes, and with QoS 2 if it asks for that.
-    if (groups.isShared(subscription)) return;
+    if (registry.isShared(subscription)) return;
     if (!hasWildcard(filter)) {
       const message = retained.at(filter);
       if (message !== null && !isAfter(message.opId, through))
@@ -341,18 +341,18 @@ export class OpApplier {
     return true;
   }
 
-  #changeGroup(group: Group, op: GroupOp, opId: OpId): OpOutcome {
+  #changeQueue(queue: Queue, op: QueueOp, opId: OpId): OpOutcome {
     switch (op.type) {
       case 'hand':
-        return group.applyHand(this.#state.sessions.get(op.clientId), op.numbers) ? APPLIED : ABSENT;
+        return queue.applyHand(this.#state.sessions.get(op.clientId), op.numbers) ? APPLIED : ABSENT;
       case 'settleShared':
-        group.applySettle(op.numbers);
+        queue.applySettle(op.numbers);
         return APPLIED;
       case 'bring':
-        group.applyBring(new Message(opId, op));
+        queue.applyBring(new Message(opId, op));
         return APPLIED;
       case 'endShared':
-        return group.applyEnd() ? APPLIED : ABSENT;
+        return queue.applyEnd() ? APPLIED : ABSENT;
       default:
         return unreachable(op);
     }
@@ -383,7 +383,7 @@ export class OpApplier {
     // A message in a queue goes to one client, so later subscribers must not get it.
     // A message retained before the queue was declared can still be deleted.
     const isQueued =
-      message.payload.length > 0 && this.#state.groups.isShared({ group: null, filter: message.address });
+      message.payload.length > 0 && this.#state.registry.isShared({ group: null, filter: message.address });
     if (message.isRetained && !isQueued) this.#state.retained.set(message, publisher);
     return routed === 'matched' ? MATCHED : UNMATCHED;
   }

@@ -16,7 +16,7 @@ export type OpSummary = Readonly<{
   count: number;
 }>;
 
-type Names = Pick<Broker, 'groups'>;
+type Names = Pick<Broker, 'queueAt'>;
 
 export const quotedName = (name: string): string =>
   visibleText(JSON.stringify(name.slice(0, NAME_LENGTH_MAX)));
@@ -129,10 +129,10 @@ const sessionName = (clientId: string): string =>
     ? `queue ${quotedName(clientId.slice(readerClientId('').length))}`
     : `client ${quotedName(clientId)}`;
 
-function queueName(opId: OpId, { groups }: Names): string {
-  const group = groups.at(opId);
-  if (group === null) return `queue of entry ${opId.seq}`;
-  const { declared, names } = group;
+function queueName(opId: OpId, broker: Names): string {
+  const queue = broker.queueAt(opId);
+  if (queue === null) return `queue of entry ${opId.seq}`;
+  const { declared, names } = queue;
   return declared === null
     ? `shared subscription ${quotedName(`${names.group ?? ''}/${names.filter}`)}`
     : `queue ${quotedName(declared.name)}`;

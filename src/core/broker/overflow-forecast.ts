@@ -4,14 +4,13 @@
  * changes the replicated state. Source: PROTOCOL.md §1 (state); queues/overflow.ts.
  */
 import { queuedBytes } from './checkpoint/stored-page.ts';
-import { Group } from './groups/group.ts';
-import type { Subscriber } from './groups/groups.ts';
+import { Queue } from './queues/queue.ts';
+import type { Subscriber } from './groups/queue-registry.ts';
 import { readerClientId } from './operations/declared-queue.ts';
 import { lowerQos, Message, type MessageContent, NO_OP_ID } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import type { SharedFilter } from './operations/subscription.ts';
-import type { MessageQueue } from './queues/queue.ts';
 import type { Recipients } from './route-cache.ts';
 import type { State } from './state.ts';
 import type { SpaceRequest, Submissions } from './submissions.ts';
@@ -21,10 +20,8 @@ const USUAL_DROPS = 2;
 /** A lower estimate is not worth checking against selectors and refusals. */
 const UNCHECKED_DROPS_MAX = 8;
 
-/** A replicated queue. */
-type Bounded = Readonly<{ queue: MessageQueue; bounds: QueueBounds }>;
 /** What an operation adds to a queue that drops its oldest messages. `message`: the first of them. */
-type Addition = { readonly target: Bounded; readonly message: Message; length: number; bytes: number };
+type Addition = { readonly message: Message; length: number; bytes: number };
 
 /** `committed`: counts its messages as dropped. */
 export type DropOp = Readonly<{ op: Op; size: number; committed: () => void }>;
@@ -41,9 +38,9 @@ export class OverflowForecast {
   /** Returns true if the operation leaves a queue above its limits. Estimates are too low until it is applied. */
   lowersLimits(op: Op): boolean {
     if (op.type === 'defineQueue' || op.type === 'declareQueue')
-      return isAbove(boundedOf(this.#queueNamed(op.name)), op.settings.bounds);
+      return isAbove(this.#queueNamed(op.name), op.settings.bounds);
     if (op.type !== 'openSession' && op.type !== 'configureSession' && op.type !== 'subscribe') return false;
-    const { sessions, groups } = this.#state;
+    const { sessions, registry } = this.#state;
     const session = sessions.get(op.clientId);
     if (session === null) return false;
     const bounds = op.type === 'subscribe' ? session.bounds : op.queue;
@@ -51,7 +48,7 @@ export class OverflowForecast {
       op.type === 'subscribe' ? op.subscriptions : session.subscriptions.values();
     // A shared subscription adopts the limits of its last member.
     for (const names of filters)
-      if (names.group !== null && isAbove(boundedOf(groups.named(names)), bounds)) return true;
+      if (names.group !== null && isAbove(registry.subscription(names)?.queue ?? null, bounds)) return true;
     return isAbove(session, bounds);
   }
 
@@ -63,10 +60,10 @@ export class OverflowForecast {
     const rough = this.#roughDropsFor(op, pendingBytes);
     if (rough === null || rough <= UNCHECKED_DROPS_MAX) return rough;
     let drops = 0;
-    for (const [owner, { target, length, bytes }] of this.#additionsOf(op))
+    for (const [owner, { length, bytes }] of this.#additionsOf(op))
       drops += Math.min(
-        estimate(target, length, bytes, pendingBytes),
-        target.queue.next - firstToDrop(owner),
+        estimate(owner, length, bytes, pendingBytes),
+        owner.messages.next - firstToDrop(owner),
       );
     return drops;
   }
@@ -76,14 +73,14 @@ export class OverflowForecast {
    * during the iteration.
    */
   *dropOps(op: Op, sizeMax: number): Generator<DropOp, void> {
-    for (const [owner, { target, message, ...added }] of this.#additionsOf(op)) {
-      const { queue, bounds } = target;
+    for (const [owner, { message, ...added }] of this.#additionsOf(op)) {
+      const { messages: queue, bounds } = owner;
       let [length, bytes] = [queue.length + added.length, queue.bytes + added.bytes];
       const numbers: number[] = [];
       const isFull = (): boolean => length > bounds.messages || bytes > bounds.bytes;
       if (!isFull()) continue;
       for (const queued of queue.since(firstToDrop(owner))) {
-        if (owner instanceof Group && owner.durable?.source.isLocked(queued.number) === true) continue;
+        if (owner instanceof Queue && owner.isKept(queued.number)) continue;
         numbers.push(queued.number);
         length -= 1;
         bytes -= queuedBytes(queued);
@@ -96,8 +93,8 @@ export class OverflowForecast {
 
   #dropOp(owner: Subscriber, message: Message, numbers: readonly number[]): DropOp {
     const size = numbers.length;
-    if (owner instanceof Group) {
-      const op = { type: 'settleShared', group: owner.durable?.opId ?? NO_OP_ID, numbers } as const;
+    if (owner instanceof Queue) {
+      const op = { type: 'settleShared', group: owner.opId ?? NO_OP_ID, numbers } as const;
       return { op, size, committed: () => owner.countDropped(message, size) };
     }
     const op = { type: 'drop', clientId: owner.clientId, numbers } as const;
@@ -131,13 +128,12 @@ export class OverflowForecast {
   }
 
   #roughDrops({ address, payload, properties }: MessageContent, pendingBytes: number): number {
-    const { sessions, groups } = this.#state.router.recipientsOf(address);
+    const { sessions, queues } = this.#state.router.recipientsOf(address);
     const bytes = payload.length + properties.length;
     let drops = 0;
     for (const { session } of sessions)
       if (session.isDurable) drops += estimate(session, 1, bytes, pendingBytes);
-    for (const { durable } of groups)
-      if (durable !== null) drops += estimate(durable, 1, bytes, pendingBytes);
+    for (const queue of queues) if (queue.isDurable) drops += estimate(queue, 1, bytes, pendingBytes);
     return drops;
   }
 
@@ -145,10 +141,9 @@ export class OverflowForecast {
   #additionsOf(op: Op): ReadonlyMap<Subscriber, Addition> {
     const additions = new Map<Subscriber, Addition>();
     const add = (owner: Subscriber | null, message: Message): void => {
-      const target = boundedOf(owner);
-      if (owner === null || target?.bounds.whenFull !== 'dropOldest' || message.bytes > target.bounds.bytes)
+      if (!owner?.isDurable || owner.bounds.whenFull !== 'dropOldest' || message.bytes > owner.bounds.bytes)
         return;
-      const addition = additions.get(owner) ?? { target, message, length: 0, bytes: 0 };
+      const addition = additions.get(owner) ?? { message, length: 0, bytes: 0 };
       addition.length += 1;
       addition.bytes += message.bytes;
       additions.set(owner, addition);
@@ -158,15 +153,15 @@ export class OverflowForecast {
       for (const { session, qos } of recipients.sessions)
         if (session.declared === null ? lowerQos(qos, message.qos) > 0 : session.clientId !== publisherOf(op))
           add(session, message);
-      for (const group of recipients.groups)
-        if (!group.isRetired && !selectsById(group) && (group.declared !== null || message.qos > 0))
-          add(group, message);
+      for (const queue of recipients.queues)
+        if (!queue.isRetired && !selectsById(queue) && (queue.declared !== null || message.qos > 0))
+          add(queue, message);
     }
     // A transaction makes space by itself where it consumes, and needs these messages to be there.
     const work = this.#workOf(op);
     for (const { queue } of work === null ? [] : [...work.settles, ...work.rejects]) {
-      const group = this.#state.groups.at(queue);
-      if (group !== null) additions.delete(group);
+      const found = this.#state.registry.at(queue);
+      if (found !== null) additions.delete(found);
     }
     return additions;
   }
@@ -191,8 +186,8 @@ export class OverflowForecast {
     const recipients = router.accepting(message, publisherOf(op), null);
     if (recipients === null) return [];
     // A will gets its times only when it is applied, and a selector may read them.
-    const groups = recipients.groups.filter(({ filter }) => will === undefined || filter === null);
-    return [{ message, recipients: { sessions: recipients.sessions, groups } }];
+    const queues = recipients.queues.filter(({ filter }) => will === undefined || filter === null);
+    return [{ message, recipients: { sessions: recipients.sessions, queues } }];
   }
 
   /** Returns null unless the operation commits a transaction. */
@@ -201,27 +196,29 @@ export class OverflowForecast {
   }
 
   #queueNamed(name: string): Subscriber | null {
-    return this.#state.groups.queue(name) ?? this.#state.sessions.get(readerClientId(name));
+    return this.#state.registry.queue(name) ?? this.#state.sessions.get(readerClientId(name));
   }
 }
 
 const publisherOf = (op: Op): string | null =>
   op.type === 'publish' ? op.from : op.type === 'receive' ? op.clientId : null;
 
-const boundedOf = (owner: Subscriber | null): Bounded | null =>
-  owner instanceof Group ? owner.durable : owner?.isDurable === true ? owner : null;
-
 /** The ID of an MQTT message follows from its position in the journal, which is not known yet. */
-const selectsById = ({ filter }: Group): boolean => filter?.selector?.text.includes('JMSMessageID') === true;
+const selectsById = ({ filter }: Queue): boolean => filter?.selector?.text.includes('JMSMessageID') === true;
 
 /** Messages that may be in flight with QoS 2 stay. */
-const firstToDrop = (owner: Subscriber): number => (owner instanceof Group ? 0 : owner.qos2.assignedThrough);
+const firstToDrop = (owner: Subscriber): number => (owner instanceof Queue ? 0 : owner.qos2.assignedThrough);
 
-const isAbove = (target: Bounded | null, bounds: QueueBounds): boolean =>
-  target !== null && estimate({ queue: target.queue, bounds }, 1, 0, 0) > 0;
+const isAbove = (owner: Subscriber | null, bounds: QueueBounds): boolean =>
+  owner?.isDurable === true && estimate({ messages: owner.messages, bounds }, 1, 0, 0) > 0;
 
 /** Assumes that the oldest messages have the average size. `length` and `bytes`: what is added. */
-function estimate({ queue, bounds }: Bounded, length: number, bytes: number, pendingBytes: number): number {
+function estimate(
+  { messages: queue, bounds }: Pick<Subscriber, 'messages' | 'bounds'>,
+  length: number,
+  bytes: number,
+  pendingBytes: number,
+): number {
   const overLength = queue.length + length - bounds.messages;
   const overBytes =
     bytes + Math.max(queue.bytes - bounds.bytes, Math.min(0, queue.bytes + pendingBytes - bounds.bytes));

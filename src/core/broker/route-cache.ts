@@ -4,7 +4,7 @@
  * to 0.2 µs and the tree 1 to 4 µs. A publish without a kept result costs a tenth to a third more. Invariant: a kept
  * result equals a new one.
  */
-import type { Group } from './groups/group.ts';
+import type { Queue } from './queues/queue.ts';
 import type { Qos } from './operations/message.ts';
 import type { Session } from './sessions/session.ts';
 
@@ -16,11 +16,11 @@ export type Recipient = Readonly<{
   ids: readonly number[];
 }>;
 
-/** The recipients of one message. `undecided`: groups whose selectors are above the budget (see selector-budget.ts). */
+/** The recipients of one message. `undecided`: queues whose selectors are above the budget (see selector-budget.ts). */
 export type Recipients = Readonly<{
   sessions: readonly Recipient[];
-  groups: readonly Group[];
-  undecided?: readonly Group[] | undefined;
+  queues: readonly Queue[];
+  undecided?: readonly Queue[] | undefined;
 }>;
 
 /** Limits for the number of addresses and for all their recipients together. */
@@ -45,7 +45,7 @@ export class RouteCache {
   }
 
   set(address: string, recipients: Recipients): void {
-    const count = recipients.sessions.length + recipients.groups.length;
+    const count = recipients.sessions.length + recipients.queues.length;
     if (count > RECIPIENTS_MAX || address.length > ADDRESS_LENGTH_MAX) return;
     if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) {
       this.#skipped += 1;

@@ -1,12 +1,12 @@
 /**
  * Routes messages: it matches subscriptions, applies their options and fills queues. A session gets one copy, however
- * many of its subscriptions match. In addition, each matching group gets one copy for all of its members. Source: MQTT
+ * many of its subscriptions match. In addition, each matching queue gets one copy for all of its members. Source: MQTT
  * 5.0 §3.3.4, §3.8.3.1, §4.8.2; MQTT-3.3.5-1 of 3.1.1.
  */
 import { subscriptionBytes, type StateBytes } from './checkpoint/state-bytes.ts';
-import { Group } from './groups/group.ts';
-import type { Groups, Subscriber } from './groups/groups.ts';
-import type { MessageFilter } from './groups/message-filter.ts';
+import { Queue } from './queues/queue.ts';
+import type { QueueRegistry, Subscriber } from './groups/queue-registry.ts';
+import type { MessageFilter } from './queues/message-filter.ts';
 import {
   hasFilter,
   isReplicated,
@@ -30,7 +30,7 @@ import { subscriptionKey, type SharedFilter, type Subscription } from './operati
 import type { ClientDrops } from './queues/client-drops.ts';
 import { type DropCounter, SUBSCRIPTION_DROPS } from './queues/drops.ts';
 import { isTooFarBehind, type LocalQueues } from './queues/local-queues.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import type { ReadyMembers } from './queues/ready-members.ts';
 import { dropReason, isFullFor, makeSpace, type Limits, type PlannedSpace } from './queues/overflow.ts';
 import type { GroupMember } from './queues/unacked-deliveries.ts';
@@ -50,7 +50,7 @@ export const GROUP_STEPS = 8;
 
 export type RouterDeps = Readonly<{
   tree: FilterTree<Subscriber, Subscription | null>;
-  groups: Groups;
+  registry: QueueRegistry;
   ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
@@ -63,7 +63,7 @@ export class Router {
   observer: ((message: Message, queues: readonly string[]) => void) | null = null;
   readonly selectors = new SelectorBudget();
   readonly #tree: RouterDeps['tree'];
-  readonly #groups: Groups;
+  readonly #registry: QueueRegistry;
   readonly #ready: ReadyMembers;
   readonly #locals: LocalQueues;
   readonly #drops: DropCounter;
@@ -73,10 +73,10 @@ export class Router {
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, groups, ready, locals, drops, clientDrops, stateBytes }: RouterDeps) {
+  constructor({ tree, registry, ready, locals, drops, clientDrops, stateBytes }: RouterDeps) {
     this.#stateBytes = stateBytes;
     this.#tree = tree;
-    this.#groups = groups;
+    this.#registry = registry;
     this.#ready = ready;
     this.#locals = locals;
     this.#drops = drops;
@@ -95,15 +95,15 @@ export class Router {
 
   /**
    * Adds a subscription, or replaces one of the same name (MQTT-3.8.4-3). Returns true if it is new. `opId`:
-   * see `Group.join`.
+   * see `SharedSubscription.join`.
    */
   subscribe(session: Session, subscription: Subscription, opId: OpId | null): boolean {
     this.#routeCache.clear();
-    const isShared = this.#groups.isShared(subscription);
+    const isShared = this.#registry.isShared(subscription);
     this.#steps += isShared ? GROUP_STEPS : 1;
     session.subscriptions.set(subscriptionKey(subscription), subscription);
     const isNew = isShared
-      ? this.#groups.join(session, subscription, opId)
+      ? this.#registry.join(session, subscription, opId)
       : this.#tree.set(subscription.filter, session, subscription);
     if (isNew) this.#countSubscription(session, subscription, 1);
     return isNew;
@@ -115,10 +115,10 @@ export class Router {
     return [...filters].map((names) => {
       const existed = session.subscriptions.delete(subscriptionKey(names));
       if (existed) this.#countSubscription(session, names, -1);
-      const isShared = this.#groups.isShared(names);
+      const isShared = this.#registry.isShared(names);
       this.#steps += isShared ? GROUP_STEPS : 1;
       if (!isShared) session.replays.end(names.filter);
-      if (existed && isShared) this.#groups.leave(session, names);
+      if (existed && isShared) this.#registry.leave(session, names);
       else if (existed) this.#tree.delete(names.filter, session);
       return existed;
     });
@@ -135,36 +135,36 @@ export class Router {
     this.unsubscribe(session, [...session.subscriptions.values()]);
   }
 
-  /** Starts a group for consumers of a topic. Only this server knows it. */
-  openLocalGroup(names: SharedFilter, filter: MessageFilter | null, bounds: QueueBounds): Group {
+  /** Starts a queue for consumers of a topic. Only this server knows it. */
+  openTopic(names: SharedFilter, filter: MessageFilter | null, bounds: QueueBounds): Queue {
     this.#routeCache.clear();
-    return this.#groups.openLocal(names, { filter, bounds });
+    return this.#registry.openTopic(names, filter, bounds);
   }
 
-  /** Removes one of these consumers. The group ends with the last. */
-  leaveLocalGroup(group: Group, member: GroupMember): void {
+  /** Removes one of these consumers. The queue ends with the last. */
+  leaveTopic(queue: Queue, member: GroupMember): void {
     this.#routeCache.clear();
-    this.#groups.remove(member, group);
+    this.#registry.leaveTopic(queue, member);
   }
 
   /** Starts or changes a declared queue that clients read. */
   declare(declared: DeclaredQueue, opId: OpId): void {
     this.#routeCache.clear();
-    this.#groups.declare(declared, opId);
+    this.#registry.declare(declared, opId);
   }
 
   /** Removes a declared queue that clients read. Returns false if there is none of this name. */
   endQueue(name: string): boolean {
     this.#routeCache.clear();
-    return this.#groups.endQueue(name);
+    return this.#registry.endQueue(name);
   }
 
   /** True if a declared queue gets the messages of this address. */
   isRoutedToQueue(address: string): boolean {
-    const { sessions, groups } = this.#recipientsOf(address, null);
+    const { sessions, queues } = this.#recipientsOf(address, null);
     return (
       sessions.some(({ session }) => session.declared !== null) ||
-      groups.some(({ declared }) => declared !== null)
+      queues.some(({ declared }) => declared !== null)
     );
   }
 
@@ -173,12 +173,12 @@ export class Router {
    * the longest of those that would store it.
    */
   timeToLiveAt(address: string): number {
-    const { sessions, groups } = this.#recipientsOf(address, null);
+    const { sessions, queues } = this.#recipientsOf(address, null);
     let longest = 0;
-    for (const group of groups) {
-      if (group.durable === null) continue;
-      const { timeToLive } = group.policy;
-      if (timeToLive === 0 || group.durable.source.hasDeadLetters) return 0;
+    for (const queue of queues) {
+      if (!queue.isDurable) continue;
+      const { timeToLive } = queue.policy;
+      if (timeToLive === 0 || queue.hasDeadLetters) return 0;
       longest = Math.max(longest, timeToLive);
     }
     return longest > 0 && sessions.some(({ session }) => session.isDurable) ? 0 : longest;
@@ -186,8 +186,8 @@ export class Router {
 
   /** See `DeclaredQueues.isTooLarge`. */
   isTooLargeForQueue(address: string, bytes: number): boolean {
-    const { groups } = this.#recipientsOf(address, null);
-    return groups.some(
+    const { queues } = this.#recipientsOf(address, null);
+    return queues.some(
       ({ declared }) =>
         declared !== null &&
         declared.terms?.subscription === undefined &&
@@ -197,13 +197,13 @@ export class Router {
 
   /** True if a recipient would refuse the message even with an empty queue. */
   isAlwaysRefused(message: Message): boolean {
-    const { sessions, groups } = this.#recipientsOf(message.address, null);
+    const { sessions, queues } = this.#recipientsOf(message.address, null);
     const { bytes } = message;
     return (
       sessions.some(({ session, qos }) => mayRefuse(session, qos) && bytes > session.bounds.bytes) ||
-      groups.some(
-        ({ refusingQueue, filter }) =>
-          bytes > (refusingQueue?.bounds.bytes ?? Infinity) && (filter?.accepts(message, null) ?? true),
+      queues.some(
+        (queue) =>
+          queue.mayRefuse && bytes > queue.bounds.bytes && (queue.filter?.accepts(message, null) ?? true),
       )
     );
   }
@@ -213,22 +213,22 @@ export class Router {
     this.#deliver(reader, message, { granted: 2, isRetained: message.isRetained, ids: NO_IDS });
   }
 
-  /** Number of sessions and groups that would get a message of this address now. */
+  /** Number of sessions and queues that would get a message of this address now. */
   recipientCount(address: string): number {
-    const { sessions, groups } = this.#recipientsOf(address, null);
-    return sessions.length + groups.length;
+    const { sessions, queues } = this.#recipientsOf(address, null);
+    return sessions.length + queues.length;
   }
 
   /** The work that the selectors of subscriptions would have with this message now, until it exceeds their limit. */
   selectorStepsFor(content: MessageContent): number {
-    if (!this.#groups.mayHaveFilters) return 0;
-    const { groups } = this.#recipientsOf(content.address, null);
-    return groups.some(hasFilter)
-      ? selectorStepsOf(groups, new Message(NO_OP_ID, content), SELECTOR_STEPS_MAX)
+    if (!this.#registry.mayHaveFilters) return 0;
+    const { queues } = this.#recipientsOf(content.address, null);
+    return queues.some(hasFilter)
+      ? selectorStepsOf(queues, new Message(NO_OP_ID, content), SELECTOR_STEPS_MAX)
       : 0;
   }
 
-  /** The sessions and groups that would get a message of this address now. */
+  /** The sessions and queues that would get a message of this address now. */
   recipientsOf(address: string, from: string | null = null): Recipients {
     return this.#recipientsOf(address, from);
   }
@@ -244,12 +244,12 @@ export class Router {
 
   /** Gives a message to a consumer of its queue without storing it. Returns false if it must be stored instead. */
   deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
-    const { sessions, groups } = this.#recipientsOf(message.address, null);
-    const [group] = groups;
+    const { sessions, queues } = this.#recipientsOf(message.address, null);
+    const [queue] = queues;
     // Others get copies only of stored messages.
-    if (group?.names.filter !== message.address || sessions.length + groups.length > 1) return false;
-    if (!group.deliverDirect(message, now, send)) return false;
-    this.observer?.(message, [group.declared?.name ?? '']);
+    if (queue?.names.filter !== message.address || sessions.length + queues.length > 1) return false;
+    if (!queue.deliverDirect(message, now, send)) return false;
+    this.observer?.(message, [queue.name]);
     this.#steps += 1;
     return true;
   }
@@ -257,10 +257,10 @@ export class Router {
   /** Returns the recipients that `route` would give the message to; null if it would be refused. */
   accepting(message: Message, from: string | null, container: string | null): Recipients | null {
     const recipients = this.selectors.select(this.#recipientsOf(message.address, from), message, container);
-    const { sessions, groups } = recipients;
+    const { sessions, queues } = recipients;
     if (isUndecided(recipients, message)) return null;
     if (sessions.some((recipient) => isQueueFull(recipient, message))) return null;
-    if (groups.some((group) => group.refuses(message))) return null;
+    if (queues.some((queue) => queue.refuses(message))) return null;
     return recipients;
   }
 
@@ -282,19 +282,18 @@ export class Router {
         !space.add(session.queue, session.bounds, message)
       )
         return null;
-    for (const { refusingQueue } of recipients.groups)
-      if (refusingQueue !== null && !space.add(refusingQueue.queue, refusingQueue.bounds, message))
-        return null;
+    for (const queue of recipients.queues)
+      if (queue.mayRefuse && !space.add(queue.messages, queue.bounds, message)) return null;
     return recipients;
   }
 
   /** Adds to `found` the queues of this address that would refuse some of `count` messages with `bytes` in all. */
   findTight(address: string, count: number, bytes: number, found: MessageQueue[]): void {
-    const { sessions, groups } = this.#recipientsOf(address, null);
+    const { sessions, queues } = this.#recipientsOf(address, null);
     for (const { session, qos } of sessions)
       if (mayRefuse(session, qos) && isTight(session, count, bytes)) found.push(session.queue);
-    for (const { refusingQueue } of groups)
-      if (refusingQueue !== null && isTight(refusingQueue, count, bytes)) found.push(refusingQueue.queue);
+    for (const queue of queues)
+      if (queue.mayRefuse && isTight(queue, count, bytes)) found.push(queue.messages);
   }
 
   /**
@@ -304,12 +303,12 @@ export class Router {
   routeSkippingFull(message: Message): RouteResult {
     const all = this.selectors.select(this.#recipientsOf(message.address, null), message, null);
     const sessions = all.sessions.filter((recipient) => !isQueueFull(recipient, message));
-    const groups: Group[] = [];
-    for (const group of all.groups)
-      if (group.refuses(message)) group.countDropped(message, 1);
-      else groups.push(group);
+    const queues: Queue[] = [];
+    for (const queue of all.queues)
+      if (queue.refuses(message)) queue.countDropped(message, 1);
+      else queues.push(queue);
     this.#clientDrops.count('full', all.sessions.length - sessions.length);
-    return this.fanOut(message, { sessions, groups, undecided: all.undecided }, null);
+    return this.fanOut(message, { sessions, queues, undecided: all.undecided }, null);
   }
 
   /** Routes a message that was accepted earlier. A full queue that would refuse it takes it above its limits. */
@@ -356,13 +355,13 @@ export class Router {
   /** Gives the message to recipients that don't refuse it. */
   fanOut(
     message: Message,
-    { sessions, groups, undecided }: Recipients,
+    { sessions, queues, undecided }: Recipients,
     from: string | null,
     limits: Limits = 'keep',
   ): RouteResult {
     this.observer?.(
       message,
-      groups.flatMap(({ declared }) => declared?.name ?? []),
+      queues.flatMap(({ declared }) => declared?.name ?? []),
     );
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
@@ -370,15 +369,15 @@ export class Router {
       const isRetained = isAsPublished && message.isRetained;
       this.#deliver(session, message, { granted: qos, isRetained, ids }, false, limits);
     }
-    for (const group of groups) group.route(message, null, limits);
+    for (const queue of queues) queue.route(message, null, limits);
     if (undecided !== undefined)
-      for (const group of undecided) {
-        this.#drops.count(group.declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
-        if (message.qos > 0) group.overflow();
+      for (const queue of undecided) {
+        this.#drops.count(queue.declared?.name ?? SUBSCRIPTION_DROPS, 'selectors', 1);
+        if (message.qos > 0) queue.overflow();
       }
-    this.#steps += sessions.length + groups.length;
+    this.#steps += sessions.length + queues.length;
     this.#locals.trim();
-    return sessions.length + groups.length === 0 ? 'unmatched' : 'matched';
+    return sessions.length + queues.length === 0 ? 'unmatched' : 'matched';
   }
 
   /**
@@ -389,14 +388,14 @@ export class Router {
     const cached = this.#routeCache.get(address);
     if (cached !== undefined) return cached;
     const sessions: Writable<Recipient>[] = [];
-    const groups: Group[] = [];
+    const queues: Queue[] = [];
     const bySession = new Map<Session, Writable<Recipient>>();
     let noLocals = 0;
     this.#tree.match(address, (session, subscription) => {
-      if (session instanceof Group) {
+      if (session instanceof Queue) {
         // Several filters of a declared queue may match. Subscriptions have only one, and may be too many to search.
         const hasOneFilter = session.declared === null || session.declared.terms?.subscription !== undefined;
-        if (hasOneFilter || !groups.includes(session)) groups.push(session);
+        if (hasOneFilter || !queues.includes(session)) queues.push(session);
         return;
       }
       if (subscription === null) return;
@@ -417,7 +416,7 @@ export class Router {
       // servers.
       if (id !== 0) found.ids = [...found.ids, id].sort((a, b) => a - b);
     });
-    const recipients = { sessions, groups };
+    const recipients = { sessions, queues };
     // With "no local" subscriptions, the recipients depend on the publisher, so they can't be reused.
     if (noLocals === 0) this.#routeCache.set(address, recipients);
     return recipients;
@@ -475,11 +474,8 @@ const refuses = (session: Session, message: Message, qos: Qos): boolean =>
 const mayRefuse = ({ isDurable, bounds }: Session, qos: Qos): boolean =>
   isDurable && qos !== 0 && bounds.whenFull === 'refuse';
 
-const isTight = (
-  { queue, bounds }: Readonly<{ queue: MessageQueue; bounds: QueueBounds }>,
-  count: number,
-  bytes: number,
-): boolean => queue.length + count > bounds.messages || queue.bytes + bytes > bounds.bytes;
+const isTight = ({ messages, bounds }: Subscriber, count: number, bytes: number): boolean =>
+  messages.length + count > bounds.messages || messages.bytes + bytes > bounds.bytes;
 
 /** The publisher is told if a durable subscription would miss the message. */
 const isUndecided = ({ undecided }: Recipients, { qos }: Message): boolean =>

@@ -7,7 +7,7 @@
 import type { Message } from './operations/message.ts';
 import { stepsToSelect } from './operations/selector-fields.ts';
 import type { Recipients } from './route-cache.ts';
-import type { Group } from './groups/group.ts';
+import type { Queue } from './queues/queue.ts';
 
 /** Maximum work of all selectors for one message or transaction: see `Selector.stepsFor`. */
 export const SELECTOR_STEPS_MAX = 30_000_000;
@@ -15,19 +15,19 @@ export const SELECTOR_STEPS_MAX = 30_000_000;
 /** An entry ends with its first costly operation, so messages that have passed the check stay far below this. */
 const ENTRY_STEPS_MAX = 2 * SELECTOR_STEPS_MAX;
 
-/** Returns the work of these groups' selectors for the message. It stops counting above `max`. */
-export function selectorStepsOf(groups: readonly Group[], message: Message, max: number): number {
+/** Returns the work of these queues' selectors for the message. It stops counting above `max`. */
+export function selectorStepsOf(queues: readonly Queue[], message: Message, max: number): number {
   let steps = 0;
-  for (const { filter } of groups) {
+  for (const { filter } of queues) {
     if (filter?.selector) steps += stepsToSelect(filter.selector, message);
     if (steps > max) break;
   }
   return steps;
 }
 
-export const hasFilter = ({ filter }: Group): boolean => filter !== null;
+export const hasFilter = ({ filter }: Queue): boolean => filter !== null;
 
-export const isReplicated = ({ declared }: Group): boolean => declared !== null;
+export const isReplicated = ({ declared }: Queue): boolean => declared !== null;
 
 export class SelectorBudget {
   /** The steps of all selectors that were evaluated. */
@@ -39,26 +39,26 @@ export class SelectorBudget {
     this.#left.replicated = this.#left.local = ENTRY_STEPS_MAX;
   }
 
-  /** Leaves out the groups whose selector or no-local excludes the message. `container`: see `MessageFilter`. */
+  /** Leaves out the queues whose selector or no-local excludes the message. `container`: see `MessageFilter`. */
   select(recipients: Recipients, message: Message, container: string | null): Recipients {
-    if (!recipients.groups.some(hasFilter)) return recipients;
-    const [replicated, local]: [Group[], Group[]] = [[], []];
-    for (const group of recipients.groups) (isReplicated(group) ? replicated : local).push(group);
+    if (!recipients.queues.some(hasFilter)) return recipients;
+    const [replicated, local]: [Queue[], Queue[]] = [[], []];
+    for (const queue of recipients.queues) (isReplicated(queue) ? replicated : local).push(queue);
     const fitsReplicated = this.#take('replicated', replicated, message);
     const fitsLocal = this.#take('local', local, message);
-    const [groups, undecided]: [Group[], Group[]] = [[], []];
-    for (const group of recipients.groups) {
-      const { filter } = group;
-      if (filter?.selector && !(isReplicated(group) ? fitsReplicated : fitsLocal)) undecided.push(group);
-      else if (filter?.accepts(message, container) ?? true) groups.push(group);
+    const [queues, undecided]: [Queue[], Queue[]] = [[], []];
+    for (const queue of recipients.queues) {
+      const { filter } = queue;
+      if (filter?.selector && !(isReplicated(queue) ? fitsReplicated : fitsLocal)) undecided.push(queue);
+      else if (filter?.accepts(message, container) ?? true) queues.push(queue);
     }
-    return { sessions: recipients.sessions, groups, undecided };
+    return { sessions: recipients.sessions, queues, undecided };
   }
 
   /** A message that does not fit ends the budget, because even the counting takes time. */
-  #take(kind: 'replicated' | 'local', groups: readonly Group[], message: Message): boolean {
+  #take(kind: 'replicated' | 'local', queues: readonly Queue[], message: Message): boolean {
     const left = this.#left[kind];
-    const steps = selectorStepsOf(groups, message, left);
+    const steps = selectorStepsOf(queues, message, left);
     this.#left[kind] = Math.max(left - steps, 0);
     if (steps <= left) this.spent += steps;
     return steps <= left;

@@ -9,14 +9,12 @@
  */
 import { isDeadLetterQueue, NO_LIMIT } from '../../base/index.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
-import { DurableGroup } from './groups/durable-group.ts';
-import { Group } from './groups/group.ts';
-import type { Subscriber } from './groups/groups.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
 import { Message, NO_OP_ID, type MessageContent } from './operations/message.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import type { QueuedNumbers, Sender } from './operations/submission.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { Backlog } from './queues/backlog.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import type { State } from './state.ts';
 
 /** About what a queued message takes in the store, besides its payload and properties. */
@@ -31,23 +29,12 @@ export const storedSizeOf = ({ length, bytes }: Pick<MessageQueue, 'length' | 'b
 /** As in `SpaceRequest`. */
 type Origin = Readonly<{ sender: Sender; from?: string | null; settles?: readonly QueuedNumbers[] }>;
 
-/** A replicated queue. Only that of a session has `consumer`. */
-export type Holder = Readonly<{
-  queue: MessageQueue;
-  bounds: QueueBounds;
-  declared: DeclaredQueue | null;
-  consumer?: object | null;
-}>;
-
-export const holderOf = (subscriber: Subscriber): Holder | null =>
-  subscriber instanceof Group ? subscriber.durable : subscriber.isDurable ? subscriber : null;
-
 /** A responder can't wait for a temporary queue, so only that queue's own limits and its user's quota apply. */
-export const hasShare = ({ declared }: Holder): boolean =>
+export const hasShare = ({ declared }: Backlog): boolean =>
   declared?.terms?.owner === undefined || declared.terms.subscription !== undefined;
 
 /** The operator has chosen to lose its messages, and has given it no size of its own or has let it never hold up publishers. */
-export const dropsAtShare = ({ bounds, declared }: Holder): boolean =>
+export const dropsAtShare = ({ bounds, declared }: Backlog): boolean =>
   bounds.whenFull !== 'refuse' && (bounds.bytes >= NO_LIMIT.bytes || declared?.settings.readers === 'server');
 
 export class SpaceLimits {
@@ -58,8 +45,8 @@ export class SpaceLimits {
   /** The limits of the forwards' queues, by their names. */
   ofForwards: ReadonlyMap<string, QueueBounds> = new Map();
   /** Those that have held up a producer since the monitor last emptied this. */
-  readonly refusing = new Set<Holder>();
-  readonly #state: Pick<State, 'checkpoints' | 'groups' | 'router'>;
+  readonly refusing = new Set<Backlog>();
+  readonly #state: Pick<State, 'checkpoints' | 'registry' | 'router'>;
   readonly #queues: DeclaredQueues;
 
   constructor(state: State, queues: DeclaredQueues) {
@@ -83,13 +70,8 @@ export class SpaceLimits {
     return this.totalSize >= this.share;
   }
 
-  shareOf(holder: Holder): number {
-    if (this.consumerShare <= this.share) return this.share;
-    const isRead =
-      holder instanceof DurableGroup
-        ? Boolean(this.#state.groups.at(holder.opId)?.dispatcher.counters.consumers.size)
-        : Boolean(holder.consumer);
-    return isRead ? this.consumerShare : this.share;
+  shareOf(backlog: Backlog): number {
+    return backlog.hasConsumer ? Math.max(this.consumerShare, this.share) : this.share;
   }
 
   /** Returns by how much a queue of this size can grow within its share, if no other one grows. */
@@ -101,14 +83,14 @@ export class SpaceLimits {
   boundsOf({ name, settings: { bounds, readers } }: DeclaredQueue): QueueBounds {
     if (readers === 'server') return this.ofForwards.get(name) ?? bounds;
     const policy =
-      isDeadLetterQueue(name) && bounds.whenFull === 'refuse' && this.#state.groups.queue(name)?.policy;
+      isDeadLetterQueue(name) && bounds.whenFull === 'refuse' && this.#state.registry.queue(name)?.policy;
     return policy ? { messages: policy.messagesMax, bytes: policy.sizeMax, whenFull: 'refuse' } : bounds;
   }
 
   /** True if these limits refuse further messages for it. */
-  isFull(holder: Holder): boolean {
-    const { queue, bounds, declared } = holder;
-    if (this.#isAtShare(holder)) return true;
+  isFull(backlog: Backlog): boolean {
+    const { messages: queue, bounds, declared } = backlog;
+    if (this.#isAtShare(backlog)) return true;
     if (declared === null || bounds.bytes < NO_LIMIT.bytes) return false;
     const limits = this.boundsOf(declared);
     return (
@@ -119,41 +101,41 @@ export class SpaceLimits {
   }
 
   /** The same for a recipient with its dead letters. `settles`: queues in which the sender makes space at the same time. */
-  isBlocked(recipient: Subscriber, settles: readonly QueuedNumbers[] = []): boolean {
-    const holder = holderOf(recipient);
-    if (holder === null) return false;
-    const full = this.isFull(holder) ? holder : holder.declared && this.#fullDeadLettersOf(holder.declared);
-    if (full === null || settles.some(({ queue }) => this.#state.groups.at(queue)?.durable === full))
-      return false;
+  isBlocked(backlog: Backlog, settles: readonly QueuedNumbers[] = []): boolean {
+    if (!backlog.isDurable) return false;
+    const full = this.isFull(backlog)
+      ? backlog
+      : backlog.declared && this.#fullDeadLettersOf(backlog.declared);
+    if (full === null || settles.some(({ queue }) => this.#state.registry.at(queue) === full)) return false;
     this.refusing.add(full);
     return true;
   }
 
   /** A named dead-letter queue may serve all queues, so only its share of the disk stops them. */
-  #fullDeadLettersOf({ name, terms }: DeclaredQueue): Holder | null {
+  #fullDeadLettersOf({ name, terms }: DeclaredQueue): Backlog | null {
     const named =
       terms?.deadLetterQueue !== undefined && this.isTight
         ? this.#queues.deadLetterQueues.namedFor(name)
         : null;
     const found = named ?? this.#queues.deadLettersOf(name)?.name;
-    const letters = found === undefined ? null : this.#state.groups.queue(found)?.durable;
+    const letters = found === undefined ? null : this.#state.registry.queue(found);
     return letters && (named === null ? this.isFull(letters) : this.#isAtShare(letters)) ? letters : null;
   }
 
-  #isAtShare(holder: Holder): boolean {
-    const { queue } = holder;
+  #isAtShare(backlog: Backlog): boolean {
+    const { messages: queue } = backlog;
     return (
       queue.length > 0 &&
-      storedSizeOf(queue) >= this.shareOf(holder) &&
-      hasShare(holder) &&
-      !dropsAtShare(holder)
+      storedSizeOf(queue) >= this.shareOf(backlog) &&
+      hasShare(backlog) &&
+      !dropsAtShare(backlog)
     );
   }
 
   /** True if a recipient of this message is blocked. Nobody could be told of a message with QoS 0, so that passes. */
   refuses(content: MessageContent, { sender, from = null, settles }: Origin): boolean {
     if (content.qos === 0) return false;
-    const { sessions, groups } = this.#state.router.recipientsOf(content.address, from);
+    const { sessions, queues } = this.#state.router.recipientsOf(content.address, from);
     const { isTight } = this;
     for (const { session, qos } of sessions)
       if (
@@ -161,11 +143,11 @@ export class SpaceLimits {
         this.isBlocked(session)
       )
         return true;
-    for (const group of groups)
+    for (const queue of queues)
       if (
-        !group.isRetired &&
-        this.isBlocked(group, settles) &&
-        (group.filter?.accepts(new Message(NO_OP_ID, content), sender.container) ?? true)
+        !queue.isRetired &&
+        this.isBlocked(queue, settles) &&
+        (queue.filter?.accepts(new Message(NO_OP_ID, content), sender.container) ?? true)
       )
         return true;
     return false;

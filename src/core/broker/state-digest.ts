@@ -6,7 +6,7 @@ import { ByteWriter } from '../../base/index.ts';
 import { counterValue, stateKey, messageValue, pageKey, termsValue, timeValue } from './checkpoint/keys.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { NO_OP_ID, type OpId } from './operations/message.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import { retainedValue } from './retained/retained-store.ts';
 import { sessionKeyKind, sessionOpId, sessionKeyValue } from './sessions/durable-sessions.ts';
 import { qos2Value, willValue } from './sessions/stored-session.ts';
@@ -30,15 +30,16 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
     if (!session.qos2.isEmpty) digest.add(stateKey('handshakes', opId), qos2Value(session.qos2));
     addQueue(digest, opId, session.queue);
   }
-  for (const group of state.groups.durable()) {
-    const { key, value } = group.entry();
+  for (const { record, source } of state.registry.durable()) {
+    if (record === null) continue;
+    const { key, value } = record.entry();
     digest.add(key, value);
-    for (const count of group.failures.entries()) digest.add(count.key, count.value);
-    const priorities = group.source.priorities.value();
-    if (priorities !== null) digest.add(stateKey('priorities', group.opId), priorities);
-    const bounds = group.deliveryBounds.value;
-    if (bounds !== null) digest.add(stateKey('deliveryBounds', group.opId), bounds);
-    addQueue(digest, group.opId, group.queue);
+    for (const count of record.failures.entries()) digest.add(count.key, count.value);
+    const priorities = source.priorities.value();
+    if (priorities !== null) digest.add(stateKey('priorities', record.opId), priorities);
+    const bounds = record.deliveryBounds.value;
+    if (bounds !== null) digest.add(stateKey('deliveryBounds', record.opId), bounds);
+    addQueue(digest, record.opId, record.queue);
   }
   for (const queue of declared.all()) {
     const terms = termsValue(queue);

@@ -122,12 +122,12 @@ export class StateMemory {
   }
 
   #ofSubscriptions({ clientId, subscriptions }: Extract<Op, { type: 'subscribe' }>): number {
-    const { sessions, groups } = this.#state;
+    const { sessions, registry } = this.#state;
     const known = sessions.get(clientId)?.subscriptions;
     let bytes = 0;
     for (const one of subscriptions) {
       if (known?.has(subscriptionKey(one)) === true) continue;
-      const startsQueue = one.group !== null && !groups.named(one)?.durable;
+      const startsQueue = one.group !== null && registry.subscription(one)?.queue.isDurable !== true;
       bytes += subscriptionBytes(one) + (startsQueue ? QUEUE_BYTES : 0);
     }
     return bytes;

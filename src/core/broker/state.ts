@@ -4,7 +4,7 @@ import { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { PagingSizes } from './checkpoint/paging.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
-import { Groups, type Subscriber } from './groups/groups.ts';
+import { QueueRegistry, type Subscriber } from './groups/queue-registry.ts';
 import type { GeneratedHeaders } from './operations/generated-headers.ts';
 import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
@@ -32,7 +32,7 @@ export type State = Readonly<{
   locals: LocalQueues;
   drops: DropCounter;
   clientDrops: ClientDrops;
-  groups: Groups;
+  registry: QueueRegistry;
   router: Router;
 }>;
 
@@ -52,9 +52,9 @@ export function emptyState(
   const clientDrops = new ClientDrops();
   const locals = new LocalQueues(localBytesMax);
   const drops = new DropCounter();
-  const groups = new Groups({ checkpoints, ready, tree, locals, drops, clientDrops });
-  groups.idIndexes.headers = headers;
-  groups.idIndexes.bytesMax = paging.idIndexBytes ?? groups.idIndexes.bytesMax;
+  const registry = new QueueRegistry({ checkpoints, ready, tree, locals, drops, clientDrops });
+  registry.dispatch.idIndexes.headers = headers;
+  registry.dispatch.idIndexes.bytesMax = paging.idIndexBytes ?? registry.dispatch.idIndexes.bytesMax;
   return {
     checkpoints,
     sessions: new DurableSessions(checkpoints),
@@ -68,10 +68,10 @@ export function emptyState(
     locals,
     drops,
     clientDrops,
-    groups,
+    registry,
     router: new Router({
       tree,
-      groups,
+      registry,
       ready,
       locals,
       drops,

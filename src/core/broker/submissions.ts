@@ -14,7 +14,7 @@ import type {
   TransactedWork,
 } from './operations/submission.ts';
 import { PlannedSpace } from './queues/overflow.ts';
-import type { MessageQueue } from './queues/queue.ts';
+import type { MessageQueue } from './queues/message-queue.ts';
 import type { Recipients } from './route-cache.ts';
 import type { SpaceLimits } from './space-limits.ts';
 import type { State } from './state.ts';
@@ -62,11 +62,11 @@ export class Submissions {
 
   /** Each send takes one op ID, and then each rejected message one. */
   transact(op: Extract<Op, { type: 'transact' }>, { seq, index }: OpId): SubmitOutcome {
-    const { groups, duplicateIds } = this.#state;
+    const { registry, duplicateIds } = this.#state;
     const { sender, sends, settles, rejects, at } = op;
     const planned = this.plan(op, { seq, index });
     if (!(planned instanceof Map)) return planned;
-    for (const { queue, numbers } of settles) groups.at(queue)?.applySettle(numbers);
+    for (const { queue, numbers } of settles) registry.at(queue)?.applySettle(numbers);
     this.#fanOut([...planned.values()]);
     for (const [send, { message }] of planned) duplicateIds.add(sender, send, message.opId, at);
     let next = index + sends.length;
@@ -162,11 +162,11 @@ export class Submissions {
   }
 
   #removalsOf(op: Op): readonly (readonly [MessageQueue | undefined, readonly number[]])[] {
-    const { sessions, groups, branches } = this.#state;
+    const { sessions, registry, branches } = this.#state;
     if (op.type === 'settle') return [[sessions.get(op.clientId)?.queue, op.numbers]];
-    if (op.type === 'settleShared') return [[groups.at(op.group)?.durable?.queue, op.numbers]];
+    if (op.type === 'settleShared') return [[registry.at(op.group)?.messages, op.numbers]];
     const lists = (op.type === 'transact' ? op : branches.committedBy(op))?.settles ?? [];
-    return lists.map(({ queue, numbers }) => [groups.at(queue)?.durable?.queue, numbers]);
+    return lists.map(({ queue, numbers }) => [registry.at(queue)?.messages, numbers]);
   }
 
   /**
@@ -175,17 +175,17 @@ export class Submissions {
    */
   #fanOut(routes: readonly Route[]): void {
     const { router } = this.#state;
-    const { sessions = [], groups = [] } = routes[0]?.recipients ?? {};
-    const count = Math.max(sessions.length, groups.length);
+    const { sessions = [], queues = [] } = routes[0]?.recipients ?? {};
+    const count = Math.max(sessions.length, queues.length);
     const isUniform = ({ recipients }: Route): boolean =>
-      recipients.groups === groups && recipients.undecided === undefined;
+      recipients.queues === queues && recipients.undecided === undefined;
     if (count <= QUEUES_AT_A_TIME || router.observer !== null || !routes.every(isUniform)) {
       for (const { message, recipients } of routes) router.fanOut(message, recipients, null);
       return;
     }
     for (let at = 0; at < count; at += QUEUES_AT_A_TIME) {
       const end = at + QUEUES_AT_A_TIME;
-      const some = { sessions: sessions.slice(at, end), groups: groups.slice(at, end) };
+      const some = { sessions: sessions.slice(at, end), queues: queues.slice(at, end) };
       for (const { message } of routes) router.fanOut(message, some, null);
     }
   }
@@ -196,12 +196,12 @@ export class Submissions {
    * never commit. A dead letter that is missing may have been returned to its queue.
    */
   #areQueued({ queue, numbers }: QueuedNumbers, space: PlannedSpace | null): boolean {
-    const durable = this.#state.groups.at(queue)?.durable;
-    if (!durable?.declared) return false;
-    const mayDrop = durable.bounds.whenFull === 'dropOldest' && !durable.source.hasDeadLetters;
+    const found = this.#state.registry.at(queue);
+    if (!found?.declared) return false;
+    const mayDrop = found.bounds.whenFull === 'dropOldest' && !found.hasDeadLetters;
     for (const number of numbers) {
-      const queued = durable.queue.get(number);
-      if (queued !== null) space?.remove(durable.queue, queuedBytes(queued));
+      const queued = found.messages.get(number);
+      if (queued !== null) space?.remove(found.messages, queuedBytes(queued));
       else if (!mayDrop) return false;
     }
     return true;

@@ -61,30 +61,30 @@ export class TwoPhaseCommit {
   }
 
   #prepare(work: PreparedWork, opId: OpId): SubmitOutcome {
-    const { branches, groups } = this.#state;
+    const { branches, registry } = this.#state;
     if (branches.limitFor(work) !== null) return TOO_MANY_BRANCHES;
     const planned = this.#submissions.plan(work, opId);
     if (!(planned instanceof Map)) return planned;
     for (const { queue, numbers } of work.settles)
-      if (numbers.some((number) => groups.at(queue)?.durable?.source.isLocked(number))) return MESSAGE_GONE;
+      if (numbers.some((number) => registry.at(queue)?.source.isLocked(number))) return MESSAGE_GONE;
     branches.set(preparedBranch(opId, work));
     lockMessages(this.#state, work);
     return { type: 'accepted', duplicates: 0 };
   }
 
   #commitPart(part: PendingBranch, { xid, isHeuristic, sends, at }: Part, opId: OpId): SubmitOutcome {
-    const { branches, groups } = this.#state;
+    const { branches, registry } = this.#state;
     branches.advance(
       part.stage === 'committing'
         ? { ...part.progress, sent: part.progress.sent + sends }
         : { stage: 'progress', opId, xid, isHeuristic, sent: sends },
     );
-    for (const { queue, numbers } of part.settles) groups.at(queue)?.applySettle(numbers);
+    for (const { queue, numbers } of part.settles) registry.at(queue)?.applySettle(numbers);
     return { type: 'accepted', duplicates: this.#send(part, { decision: 'commit', at }, opId) };
   }
 
   #resolve(branch: PendingBranch, op: Resolve, opId: OpId): SubmitOutcome {
-    const { branches, groups } = this.#state;
+    const { branches, registry } = this.#state;
     const { xid, request, user, clientId, at, settles } = branch;
     const { decision } = op;
     const { isHeuristic } = branch.stage === 'committing' ? branch.progress : op;
@@ -94,8 +94,8 @@ export class TwoPhaseCommit {
         : { stage: 'completed', opId, xid, request, decision },
     );
     for (const { queue, numbers } of settles)
-      if (decision === 'commit') groups.at(queue)?.applySettle(numbers);
-      else groups.at(queue)?.applyUnlock(numbers);
+      if (decision === 'commit') registry.at(queue)?.applySettle(numbers);
+      else registry.at(queue)?.applyUnlock(numbers);
     const duplicates = decision === 'commit' || op.keepsSends ? this.#send(branch, op, opId) : 0;
     return { type: 'accepted', duplicates };
   }
@@ -137,7 +137,7 @@ export class TwoPhaseCommit {
 }
 
 /** The locks follow from the prepared branches, so they are not stored. */
-export function lockMessages({ groups }: State, { settles }: PreparedWork): void {
+export function lockMessages({ registry }: State, { settles }: PreparedWork): void {
   for (const { queue, numbers } of settles)
-    for (const number of numbers) groups.at(queue)?.durable?.source.lock(number);
+    for (const number of numbers) registry.at(queue)?.source.lock(number);
 }

@@ -1,6 +1,6 @@
 /** The context of a connection: what it, its protocol and plugins need from the server. */
 import type { Clock, Log, Random } from '../../base/index.ts';
-import type { Broker, Op, OpOutcome, Session } from '../../core/broker/index.ts';
+import type { Broker, Op, OpOutcome, ForwardQueue, Session } from '../../core/broker/index.ts';
 import type { Proposer } from '../proposals.ts';
 import type { TrafficCounters } from '../sys/index.ts';
 import type { ClientRegistry } from './client-registry.ts';
@@ -79,7 +79,7 @@ export interface ConnectionContext {
   /** Counts the clients of all protocols. `maximum`: the most at the same time, since this process started. */
   countClients(): Readonly<{ connected: number; maximum: number }>;
   /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
-  addReader(reader: Session, deliver: () => void): void;
+  addReader(reader: ForwardQueue, deliver: () => void): void;
   /** Messages may be ready for other connections. */
   readonly deliverReady: () => void;
   /** Calls the connection's `deliver` when it has its turn. */

@@ -3,7 +3,7 @@
  * connection, consumer or reader that has new messages deliver them, as far as the budget of a turn allows.
  */
 import { turnsOf, type Clock, type TurnBudget } from '../../base/index.ts';
-import type { Broker, GroupMember, Op, Session } from '../../core/broker/index.ts';
+import type { Broker, GroupMember, Op, ForwardQueue } from '../../core/broker/index.ts';
 import type { Connection } from './connection.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -30,7 +30,7 @@ export class DeliveryLoop {
   /** The dispatch has used up a turn, and continues in a later one. */
   #isDispatchPaused = false;
   /** The declared queues that this server reads. */
-  readonly #readers = new Map<Session, () => void>();
+  readonly #readers = new Map<ForwardQueue, () => void>();
 
   constructor(deps: DeliveryLoopDeps) {
     const { clock, bySession } = deps;
@@ -56,7 +56,7 @@ export class DeliveryLoop {
   }
 
   /** See `ConnectionContext.addReader`. */
-  addReader(reader: Session, deliver: () => void): void {
+  addReader(reader: ForwardQueue, deliver: () => void): void {
     this.#readers.set(reader, deliver);
   }
 

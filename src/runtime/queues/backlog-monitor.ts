@@ -4,20 +4,12 @@
  * operator has chosen that.
  */
 import { addToTopN, isDeadLetterQueue, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import {
-  dropsAtShare,
-  Group,
-  hasShare,
-  holderOf,
-  storedSizeOf,
-  type Holder,
-  type Subscriber,
-} from '../../core/broker/index.ts';
+import { dropsAtShare, hasShare, storedSizeOf, type Backlog } from '../../core/broker/index.ts';
 import type { BacklogReport } from '../../core/verdict/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import { subscriberOf } from './client-queues.ts';
 import type { DiskShares } from './disk-shares.ts';
-import { dropMessages, dropOldestMessages, isKept } from './drop-messages.ts';
+import { dropMessages, dropOldestMessages } from './drop-messages.ts';
 
 /** With many queues the checks are rarer, so that they take a small part of a core. */
 const CHECK = { ms: 1_000, msPerQueue: 0.1, steps: 0.2 } as const;
@@ -44,7 +36,7 @@ type Watch = {
 };
 
 type Found = Readonly<{
-  owner: Subscriber;
+  owner: Backlog;
   fill: number;
   limit: BacklogReport['limit'];
   leftMs: number | null;
@@ -59,7 +51,7 @@ export class BacklogMonitor implements BrokerPlugin {
   unlisted = 0;
   readonly #deps: BacklogMonitorDeps;
   readonly #context: ConnectionContext;
-  #watches = new Map<Subscriber, Watch>();
+  #watches = new Map<Backlog, Watch>();
   #cancel: Cancel | null = null;
 
   constructor(deps: BacklogMonitorDeps, context: ConnectionContext) {
@@ -95,28 +87,27 @@ export class BacklogMonitor implements BrokerPlugin {
   *#check(): SlicedWork<void> {
     const { broker } = this.#context;
     if (!this.#context.isThrottling()) this.#deps.shares.writeNote();
-    const watches = new Map<Subscriber, Watch>();
+    const watches = new Map<Backlog, Watch>();
     const fullest: Found[] = [];
     const refusing = new Set(broker.space.refusing);
     broker.space.refusing.clear();
     let [count, due] = [0, 0];
-    for (const owner of broker.space.holderCount === 0 ? [] : broker.holders()) {
+    for (const owner of broker.space.holderCount === 0 ? [] : broker.backlogs()) {
       count += 1;
       yield CHECK.steps;
-      const holder = holderOf(owner);
-      if (holder === null || holder.queue.length === 0 || !hasShare(holder)) continue;
-      const { fill, limit } = this.#fillOf(holder);
-      if (fill < WATCHED_FILL && !refusing.has(holder)) continue;
-      const watch = this.#watchOf(owner, holder, refusing.has(holder) ? 1 : fill);
+      if (!owner.isDurable || owner.messages.length === 0 || !hasShare(owner)) continue;
+      const { fill, limit } = this.#fillOf(owner);
+      if (fill < WATCHED_FILL && !refusing.has(owner)) continue;
+      const watch = this.#watchOf(owner, refusing.has(owner) ? 1 : fill);
       watches.set(owner, watch);
-      yield* this.#enforce(owner, holder, watch);
-      const leftMs = this.#timeLeft(holder, watch, limit);
+      yield* this.#enforce(owner, watch);
+      const leftMs = this.#timeLeft(owner, watch, limit);
       const hasGrown = this.#context.clock.now() - (watch.samples[0]?.at ?? Infinity) >= REPORTED.grownMs;
       const isDue =
         watch.state === 'full' ||
         fill >= REPORTED.fill ||
         (hasGrown && (leftMs ?? Infinity) < REPORTED.leftMs);
-      if (!isDue || !isReported(holder, limit)) continue;
+      if (!isDue || !isReported(owner, limit)) continue;
       due += 1;
       addToTopN(fullest, { owner, fill, limit, leftMs }, (a, b) => a.fill > b.fill, REPORTED.max);
     }
@@ -127,23 +118,24 @@ export class BacklogMonitor implements BrokerPlugin {
   }
 
   /** Returns the part that the queue has of its nearest limit. A fixed limit is reached if an average message would not fit. */
-  #fillOf(holder: Holder): Pick<Found, 'fill' | 'limit'> {
+  #fillOf(owner: Backlog): Pick<Found, 'fill' | 'limit'> {
     const { space } = this.#context.broker;
-    const { queue } = holder;
-    const [size, share] = [storedSizeOf(queue), space.shareOf(holder)];
+    const queue = owner.messages;
+    const [size, share] = [storedSizeOf(queue), space.shareOf(owner)];
     const ofDisk = size >= share ? size / Math.max(1, share) : size / (size + space.spaceFor(size, share));
-    const { messages, bytes, whenFull } = this.#boundsOf(holder);
+    const { messages, bytes, whenFull } = this.#boundsOf(owner);
     const ofBounds = Math.max(queue.length / messages, (queue.bytes + queue.bytes / queue.length) / bytes);
     return whenFull === 'refuse' && ofBounds > ofDisk && ofDisk < 1
       ? { fill: ofBounds, limit: 'setting' }
       : { fill: ofDisk, limit: 'disk' };
   }
 
-  #boundsOf({ declared, bounds }: Holder): Holder['bounds'] {
+  #boundsOf({ declared, bounds }: Backlog): Backlog['bounds'] {
     return declared === null ? bounds : this.#context.broker.space.boundsOf(declared);
   }
 
-  #watchOf(owner: Subscriber, { queue }: Holder, fill: number): Watch {
+  #watchOf(owner: Backlog, fill: number): Watch {
+    const queue = owner.messages;
     const sample = { at: this.#context.clock.now(), length: queue.length, size: storedSizeOf(queue) };
     const watch = this.#watches.get(owner) ?? {
       samples: [sample],
@@ -160,31 +152,30 @@ export class BacklogMonitor implements BrokerPlugin {
     return watch;
   }
 
-  #timeLeft(holder: Holder, { samples: [first] }: Watch, limit: Found['limit']): number | null {
+  #timeLeft(owner: Backlog, { samples: [first] }: Watch, limit: Found['limit']): number | null {
     const { space } = this.#context.broker;
-    const { queue } = holder;
+    const queue = owner.messages;
     const size = storedSizeOf(queue);
     if (first === undefined || size <= first.size) return null;
-    const { messages, bytes } = this.#boundsOf(holder);
+    const { messages, bytes } = this.#boundsOf(owner);
     const left =
       limit === 'disk'
-        ? space.spaceFor(size, space.shareOf(holder))
+        ? space.spaceFor(size, space.shareOf(owner))
         : Math.min(bytes - queue.bytes, ((messages - queue.length) * size) / queue.length);
     return Math.ceil((Math.max(0, left) / (size - first.size)) * (this.#context.clock.now() - first.at));
   }
 
-  *#enforce(owner: Subscriber, holder: Holder, watch: Watch): SlicedWork<void> {
+  *#enforce(owner: Backlog, watch: Watch): SlicedWork<void> {
     const context = this.#context;
-    if (dropsAtShare(holder))
-      return watch.state === 'full' ? this.#dropOldest(owner, holder, watch) : undefined;
-    const { queue, declared } = holder;
+    if (dropsAtShare(owner)) return watch.state === 'full' ? this.#dropOldest(owner, watch) : undefined;
+    const { messages: queue, declared } = owner;
     // Dead letters keep the QoS of their first publication.
     const takesQos0 = declared !== null && !context.broker.queues.deadLetterQueues.has(declared.name);
-    if (!takesQos0 || !context.broker.space.isFull(holder)) return void (watch.checkedThrough = null);
-    const reason = storedSizeOf(queue) >= context.broker.space.shareOf(holder) ? 'disk' : 'full';
+    if (!takesQos0 || !context.broker.space.isFull(owner)) return void (watch.checkedThrough = null);
+    const reason = storedSizeOf(queue) >= context.broker.space.shareOf(owner) ? 'disk' : 'full';
     const through = queue.next;
     let from = watch.checkedThrough ?? through;
-    while (from < through && !context.isDraining() && holderOf(owner)?.queue === queue) {
+    while (from < through && !context.isDraining() && owner.messages === queue) {
       const numbers: number[] = [];
       const end = Math.min(through, from + QOS_0_BATCH);
       for (
@@ -192,7 +183,7 @@ export class BacklogMonitor implements BrokerPlugin {
         queued !== null && queued.number < end;
         queued = queue.from(queued.number + 1)
       )
-        if (queued.message.qos === 0 && !isKept(owner, queued.number)) numbers.push(queued.number);
+        if (queued.message.qos === 0 && !owner.isKept(queued.number)) numbers.push(queued.number);
       if (numbers.length > 0) dropMessages(context, { owner, reason }, numbers, null);
       from = end;
       yield QOS_0_BATCH;
@@ -200,22 +191,23 @@ export class BacklogMonitor implements BrokerPlugin {
     watch.checkedThrough = from;
   }
 
-  #dropOldest(owner: Subscriber, holder: Holder, watch: Watch): void {
+  #dropOldest(owner: Backlog, watch: Watch): void {
     const context = this.#context;
     const kept = Math.max(context.broker.space.share, KEPT_PART * this.#deps.diskSize());
-    let excess = this.#deps.shares.partOfExcess(storedSizeOf(holder.queue) - kept);
+    const { messages } = owner;
+    let excess = this.#deps.shares.partOfExcess(storedSizeOf(messages) - kept);
     const dropMore = (): void => {
-      const before = storedSizeOf(holder.queue);
+      const before = storedSizeOf(messages);
       const hasDropped =
         !context.isDraining() &&
-        holderOf(owner)?.queue === holder.queue &&
-        dropsAtShare(holder) &&
+        owner.messages === messages &&
+        dropsAtShare(owner) &&
         dropOldestMessages(
           context,
           { owner, reason: 'disk' },
           (_, bytes, length) => storedSizeOf({ bytes, length }) < excess,
           () => {
-            excess -= Math.max(1, before - storedSizeOf(holder.queue));
+            excess -= Math.max(1, before - storedSizeOf(messages));
             dropMore();
           },
         );
@@ -225,9 +217,8 @@ export class BacklogMonitor implements BrokerPlugin {
   }
 
   #reportOf({ owner, limit, leftMs }: Found): BacklogReport[] {
-    const holder = holderOf(owner);
-    if (holder === null) return [];
-    const { declared, queue } = holder;
+    if (!owner.isDurable) return [];
+    const { declared, messages: queue } = owner;
     const isFull = this.#watches.get(owner)?.state !== 'growing';
     return [
       {
@@ -246,17 +237,12 @@ export class BacklogMonitor implements BrokerPlugin {
 }
 
 /** Other problems report drops, and the fixed limits of queues and forwards. */
-const isReported = (holder: Holder, limit: Found['limit']): boolean =>
-  !dropsAtShare(holder) &&
-  (limit === 'disk' || holder.declared === null || isDeadLetterQueue(holder.declared.name));
+const isReported = (owner: Backlog, limit: Found['limit']): boolean =>
+  !dropsAtShare(owner) &&
+  (limit === 'disk' || owner.declared === null || isDeadLetterQueue(owner.declared.name));
 
-function identify(owner: Subscriber): Pick<BacklogReport, 'kind' | 'name' | 'clientId'> {
-  const { declared } = owner;
-  if (declared?.settings.readers === 'server') return { kind: 'forward', name: declared.name };
+function identify({ kind, name, declared }: Backlog): Pick<BacklogReport, 'kind' | 'name' | 'clientId'> {
   if (declared?.terms?.subscription)
     return { kind: 'subscription', name: declared.terms.subscription.name, clientId: subscriberOf(declared) };
-  if (declared !== null) return { kind: 'queue', name: declared.name };
-  return owner instanceof Group
-    ? { kind: 'shared', name: `$share/${owner.names.group ?? ''}/${owner.names.filter}` }
-    : { kind: 'session', name: owner.clientId };
+  return { kind: kind === 'declared' ? 'queue' : kind === 'topic' ? 'shared' : kind, name };
 }

@@ -91,10 +91,10 @@ export class BranchResolver {
 
   #nextPartOf({ sends }: PendingBranch): PendingBranch['sends'] {
     let copies = 0;
-    const end = sends.findIndex(({ content }) => {
-      const { sessions, groups } = this.#context.broker.recipientsOf(content.address);
-      return (copies += sessions.length + groups.length) > this.#copiesMax;
-    });
+    const { broker } = this.#context;
+    const end = sends.findIndex(
+      ({ content }) => (copies += broker.recipientCount(content.address)) > this.#copiesMax,
+    );
     return end === -1 ? sends : sends.slice(0, Math.max(end, 1));
   }
 }

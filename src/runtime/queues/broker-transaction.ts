@@ -175,10 +175,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     let [copies, steps, recipients] = [0, 0, 0];
     let address: string | null = null;
     for (const { content } of sends) {
-      if (content.address !== address) {
-        const { sessions, groups } = broker.recipientsOf((address = content.address));
-        recipients = sessions.length + groups.length;
-      }
+      if (content.address !== address) recipients = broker.recipientCount((address = content.address));
       if ((copies += recipients) > LIMITS.copiesPerTransaction) return 'copies';
       if ((steps += broker.selectorStepsFor(content)) > SELECTOR_STEPS_MAX) return 'selectors';
     }

@@ -243,9 +243,8 @@ export class DelayedPublisher implements BrokerPlugin {
   /** Adds the next batch to the transaction. It is empty if the first message is gone or damaged, or has failed. */
   #fill(commit: Transaction, { queue, consumer }: Reading, { topic, due, batchMax }: Line) {
     const { broker, clock, pairClock } = this.#context;
-    const { sessions, groups } = broker.recipientsOf(topic);
-    const countMax = Math.min(batchMax, turnsOf(clock).pieceSteps / (sessions.length + groups.length));
-    const needsSender = groups.some(({ filter }) => filter?.isNoLocal === true);
+    const countMax = Math.min(batchMax, turnsOf(clock).pieceSteps / broker.recipientCount(topic));
+    const needsSender = broker.hasNoLocalAt(topic);
     const batch = { count: 0, bytes: 0, container: '' };
     for (const unacked of due) {
       const stored = readMessage(queue.get(unacked.number))?.content;

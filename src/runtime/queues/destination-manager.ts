@@ -380,9 +380,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   isFull(name: string): boolean {
-    const { groups, space } = this.#context.broker;
-    const [found, group] = [this.#queueOf(name), groups.queue(name)];
-    if (group !== null && space.isBlocked(group)) return true;
+    const { broker } = this.#context;
+    const [found, live] = [this.#queueOf(name), broker.queue(name)];
+    if (live !== null && broker.space.isBlocked(live)) return true;
     if (found?.settings.bounds.whenFull !== 'refuse') return false;
     const { queue, settings } = found;
     if (queue.length >= settings.bounds.messages) return true;

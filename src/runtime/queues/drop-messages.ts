@@ -1,14 +1,11 @@
 /** Drops messages of a durable queue on the active server's decision, and counts them. */
 import {
-  Group,
-  holderOf,
   queuedBytes,
+  type Backlog,
   type Broker,
   type DropReason,
   type Op,
   type QueuedMessage,
-  type Session,
-  type Subscriber,
 } from '../../core/broker/index.ts';
 
 /** Number and size of the messages in one operation. */
@@ -20,7 +17,7 @@ export type DropMessagesDeps = Readonly<{
 }>;
 
 /** Whose messages are dropped, and why. */
-type Drop = Readonly<{ owner: Subscriber; reason: DropReason }>;
+type Drop = Readonly<{ owner: Backlog; reason: DropReason }>;
 
 /** `done` is called when they are gone. */
 export function dropMessages(
@@ -30,30 +27,20 @@ export function dropMessages(
   done: (() => void) | null,
 ): void {
   if (owner.declared !== null) broker.drops.count(owner.declared.name, reason, numbers.length);
-  else broker.clientDrops.count('full', numbers.length, owner instanceof Group ? null : owner.clientId);
-  if (!(owner instanceof Group)) removeMessages(propose, owner, numbers, done);
-  else if (owner.durable !== null)
-    propose({ type: 'settleShared', group: owner.durable.opId, numbers }, done);
+  else broker.clientDrops.count('full', numbers.length, owner.kind === 'session' ? owner.name : null);
+  removeMessages(propose, owner, numbers, done);
 }
 
-/** Removes messages from a session or from a forward's own queue, without counting them. */
+/** The same without counting them. */
 export function removeMessages(
   propose: DropMessagesDeps['propose'],
-  { clientId, qos2 }: Session,
+  owner: Backlog,
   numbers: readonly number[],
   done: (() => void) | null,
 ): void {
-  // The other side may have some of them with QoS 2. Their packet identifiers must still be released.
-  const isPerhapsSent = (number: number): boolean => number < qos2.assignedThrough;
-  propose({ type: 'settle', clientId, numbers: numbers.filter(isPerhapsSent) }, null);
-  propose({ type: 'drop', clientId, numbers: numbers.filter((number) => !isPerhapsSent(number)) }, done);
+  const ops = owner.removalOf(numbers);
+  for (const op of ops) propose(op, op === ops.at(-1) ? done : null);
 }
-
-/** Returns true for a message that no policy may drop: a prepared branch has locked it, or a client may have it with QoS 2. */
-export const isKept = (owner: Subscriber, number: number): boolean =>
-  owner instanceof Group
-    ? owner.durable?.source.isLocked(number) === true
-    : owner.declared === null && number < owner.qos2.assignedThrough;
 
 /**
  * Drops the oldest messages as long as `shouldDrop` returns true. It also gets the bytes of the earlier ones. Returns
@@ -67,8 +54,8 @@ export function dropOldestMessages(
 ): boolean {
   const numbers: number[] = [];
   let bytes = 0;
-  for (const queued of holderOf(what.owner)?.queue.since(0) ?? []) {
-    if (isKept(what.owner, queued.number)) continue;
+  for (const queued of what.owner.isDurable ? what.owner.messages.since(0) : []) {
+    if (what.owner.isKept(queued.number)) continue;
     const { length } = numbers;
     if (length >= DROPPED_MAX || bytes >= DROPPED_BYTES_MAX || !shouldDrop(queued, bytes, length)) break;
     numbers.push(queued.number);

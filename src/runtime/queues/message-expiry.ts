@@ -122,7 +122,7 @@ export const createExpirySweep = (context: ConnectionContext): MessageExpirySwee
       const isSwept =
         queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
       const expire = (numbers: readonly number[]): void => {
-        context.broker.groupDispatch.expire(name, numbers);
+        context.broker.queue(name)?.dispatcher.dropExpired(numbers);
         context.deliverReady();
       };
       yield isSwept ? { queue, expire } : null;

@@ -19,7 +19,7 @@ import {
 import { serves } from '../../core/pair/index.ts';
 import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
-import { groupNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
+import { queueNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { fillSchema, queueFacts, queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
@@ -89,7 +89,7 @@ export const declaredQueuesEndpoint = endpoint({
       'only queues with this text in their name, or whose name matches this pattern with `*`; ignores case',
     stalled: '`yes`: only queues that are not moving',
     shared:
-      "`yes`: adds MQTT's durable shared subscriptions, named `$share/<group>/<filter>`. They have no `details`",
+      "`yes`: adds MQTT's durable shared subscriptions, named `$share/<queue>/<filter>`. They have no `details`",
     sort: `one of ${QUEUE_SORTS.join(', ')}. The highest number comes first; the default is name`,
     limit: 'maximum number of queues',
   },
@@ -129,11 +129,11 @@ export const declaredQueuesEndpoint = endpoint({
     };
     if (name === null) return common;
     if (!seesQueue(principal, name)) return { ...common, details: null };
-    const group = groupNamed(server.broker, name);
+    const queue = queueNamed(server.broker, name);
     return {
       ...common,
       details: await turns.run(detailsOf(server, name, principal)),
-      ...(group && { clients: await turns.run(queueClientsOf(server, group)) }),
+      ...(queue && { clients: await turns.run(queueClientsOf(server, queue)) }),
     };
   },
 });
@@ -147,7 +147,7 @@ export function* queueReportsOf(server: QueueListDeps, names = sharedQueueNames(
   const factsOf = queueFactsIn(server);
   for (const name of names) {
     if (server.broker.queues.get(name) === null && !Object.hasOwn(server.profile.queues, name)) continue;
-    const flow = server.queueMeter?.flowOf(server.broker.groups.queue(name));
+    const flow = server.queueMeter?.flowOf(server.broker.queue(name));
     const row: Row = Object.assign(rowOf(server, name), factsOf(name), flow ?? {});
     const mayStay = row.isParked === true || row.deadLetterQueue === name;
     if (mayStay && row.stall && lacksConsumer(row.stall)) Object.assign(row, { stall: null });
@@ -180,8 +180,8 @@ function* selectedReports(
   }
   if (!is('shared')) return rows;
   const { broker, queueMeter } = server;
-  for (const group of isOnly ? [groupNamed(broker, name ?? '')] : broker.groups.withDurableQueue()) {
-    add(sharedSubscriptionReport(group, queueMeter));
+  for (const queue of isOnly ? [queueNamed(broker, name ?? '')] : broker.durableQueues()) {
+    add(sharedSubscriptionReport(queue, queueMeter));
     yield;
   }
   return rows;

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { listOf, timestamp } from '../../admin/index.ts';
 import { addToTopN, PROTOCOL_NAMES, type SlicedWork } from '../../base/index.ts';
-import { topicMatches, type Group } from '../../core/broker/index.ts';
+import { topicMatches, type Queue } from '../../core/broker/index.ts';
 import type { Connection } from '../../runtime/connections/index.ts';
 import type { ServerContext } from '../context.ts';
 import { consumerViewOf } from '../queues/queue-flow.ts';
@@ -47,25 +47,25 @@ export const queueClientsSchema = z.object({
 type Clients = z.infer<typeof queueClientsSchema>;
 type Server = Pick<ServerContext, 'connections' | 'amqp' | 'queueMeter'>;
 
-export function* queueClientsOf(server: Server, group: Group): SlicedWork<Clients> {
-  return { ...(yield* consumersOf(server, group)), ...(yield* producersOf(server, group)) };
+export function* queueClientsOf(server: Server, queue: Queue): SlicedWork<Clients> {
+  return { ...(yield* consumersOf(server, queue)), ...(yield* producersOf(server, queue)) };
 }
 
 function* consumersOf(
   { connections, queueMeter }: Server,
-  group: Group,
+  queue: Queue,
 ): SlicedWork<Pick<Clients, 'consumers' | 'consumerCount'>> {
   const consumers: z.infer<typeof consumerSchema>[] = [];
   let consumerCount = 0;
-  for (const [member] of group.members) {
+  for (const [member] of queue.members) {
     yield;
-    const view = consumerViewOf(group, member, connections, queueMeter.now());
+    const view = consumerViewOf(queue, member, connections, queueMeter.now());
     if (view === null) continue;
     const { user, address, isBrowser, unacknowledged, acknowledged, lastAcknowledgedAt } = view;
     const row = {
       clientId: view.clientId.slice(0, TEXT_MAX),
       protocol: member.consumer?.client === undefined ? 'mqtt' : (member.consumer.client.protocol ?? 'amqp'),
-      selector: (view.selector ?? group.declared?.terms?.selector)?.slice(0, TEXT_MAX) ?? null,
+      selector: (view.selector ?? queue.declared?.terms?.selector)?.slice(0, TEXT_MAX) ?? null,
       ...(view.forward && { forward: view.forward.name }),
       ...{ user, address, isBrowser, unacknowledged, acknowledged, lastAcknowledgedAt },
     } as const;
@@ -77,7 +77,7 @@ function* consumersOf(
 
 function* producersOf(
   { connections, amqp }: Server,
-  { names, declared }: Group,
+  { names, declared }: Queue,
 ): SlicedWork<Pick<Clients, 'producers' | 'producerCount'>> {
   const filters = [names.filter, ...(declared?.settings.filters ?? [])];
   const linked = new Set<Connection>();

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { AdminError, adminErrors, listOf, timestamp } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { HISTORY_RANGES } from '../queues/queue-history.ts';
-import { groupNamed } from '../queues/shared-subscriptions.ts';
+import { queueNamed } from '../queues/shared-subscriptions.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { queueCounts } from './queue-flow-schema.ts';
 import { seesQueue } from './visibility.ts';
@@ -42,7 +42,7 @@ export const queueHistoryEndpoint = endpoint({
       pairTime,
       everyMs: HISTORY_RANGES[range].everyMs,
       points:
-        groupNamed(broker, name) === null || !seesQueue(principal, name)
+        queueNamed(broker, name) === null || !seesQueue(principal, name)
           ? null
           : queueMeter.history.pointsOf(name, range, pairTime),
     };

@@ -96,24 +96,14 @@ function firstOf<T>(items: Iterable<T>, count: number): T[] {
 }
 
 function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscribersSchema> {
-  const { sessions, groups } = broker.recipientsOf(topic);
-  const first = [
-    ...groups
-      .slice(0, SUBSCRIBERS_MAX)
-      .map(({ declared, names }) =>
-        declared === null
-          ? ({ kind: 'group', name: names.group ?? '' } as const)
-          : ({ kind: 'queue', name: declared.name } as const),
-      ),
-    ...sessions
-      .slice(0, SUBSCRIBERS_MAX)
-      .map(({ session: { declared, clientId } }) =>
-        declared === null
-          ? ({ kind: 'client', name: clientId } as const)
-          : ({ kind: 'forward', name: declared.name.slice(declared.name.indexOf('/') + 1) } as const),
-      ),
-  ];
-  return { count: sessions.length + groups.length, first: first.slice(0, SUBSCRIBERS_MAX) };
+  const first = firstOf(broker.recipientsOf(topic), SUBSCRIBERS_MAX).map(({ kind, name }) => {
+    if (kind === 'declared') return { kind: 'queue', name } as const;
+    if (kind === 'session') return { kind: 'client', name } as const;
+    // These names are forward/<name> and $share/<group>/<filter>.
+    const [, own = ''] = name.split('/');
+    return { kind: kind === 'forward' ? kind : 'group', name: own } as const;
+  });
+  return { count: broker.recipientCount(topic), first };
 }
 
 const deletionSchema = resultSchema({

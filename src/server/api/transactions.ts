@@ -169,7 +169,7 @@ function viewOf({ broker, amqp }: ServerContext, branch: UnresolvedBranch): Bran
     isFromBeforeForce: isPrepared && amqp.xa.isFromBeforeForce(branch),
     sends: isPrepared ? sendsOf(branch) : [],
     receives: (isPrepared ? branch.settles : []).slice(0, LISTED_MAX).flatMap(({ queue, numbers }) => {
-      const name = broker.groups.at(queue)?.declared?.name;
+      const name = broker.queueAt(queue)?.declared?.name;
       return name === undefined
         ? []
         : { queue: name, messages: numbers.length, numbers: numbers.slice(0, LISTED_MAX) };

@@ -1,12 +1,12 @@
 /** Counts the messages that are deleted with sessions: their own, and those of shared subscriptions that lose their last member. */
-import type { Broker, Group } from '../../core/broker/index.ts';
+import type { Broker, Queue } from '../../core/broker/index.ts';
 import type { ListedClient } from './listed-clients.ts';
 
 export class DeletedMessages {
-  readonly #broker: Pick<Broker, 'groups' | 'sessionOf'>;
-  readonly #membersLeft = new Map<Group, number>();
+  readonly #broker: Pick<Broker, 'sharedSubscription' | 'sessionOf'>;
+  readonly #membersLeft = new Map<Queue, number>();
 
-  constructor(broker: Pick<Broker, 'groups' | 'sessionOf'>) {
+  constructor(broker: Pick<Broker, 'sharedSubscription' | 'sessionOf'>) {
     this.#broker = broker;
   }
 
@@ -15,11 +15,11 @@ export class DeletedMessages {
     const session = amqp === undefined ? this.#broker.sessionOf(clientId) : null;
     let messages = queue.length;
     for (const subscription of session?.subscriptions.values() ?? []) {
-      const group = this.#broker.groups.named(subscription);
-      if (!group?.durable) continue;
-      const left = (this.#membersLeft.get(group) ?? group.memberCount) - 1;
-      this.#membersLeft.set(group, left);
-      if (left === 0) messages += group.durable.queue.length;
+      const shared = this.#broker.sharedSubscription(subscription)?.queue;
+      if (shared?.isDurable !== true) continue;
+      const left = (this.#membersLeft.get(shared) ?? shared.members.size) - 1;
+      this.#membersLeft.set(shared, left);
+      if (left === 0) messages += shared.messages.length;
     }
     return messages;
   }

@@ -34,9 +34,9 @@ function* sharesOf<T>(items: Iterable<T>, shareOf: (item: T) => Share): Generato
 }
 
 /** The queues that clients read. `queues.all()` would copy them in one turn. */
-function* queuesOf({ groups, queues }: Broker): Generator<DeclaredQueueView> {
-  for (const { declared } of groups.withDurableQueue()) {
-    const queue = declared === null ? null : queues.get(declared.name);
+function* queuesOf(broker: Broker): Generator<DeclaredQueueView> {
+  for (const { declared } of broker.durableQueues()) {
+    const queue = declared === null ? null : broker.queues.get(declared.name);
     if (queue !== null) yield queue;
   }
 }

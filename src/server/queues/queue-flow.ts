@@ -4,7 +4,7 @@ import {
   hasShare,
   storedSizeOf,
   type Broker,
-  type Group,
+  type Queue,
   type GroupMember,
   type MessageQueue,
   type QueueBounds,
@@ -37,21 +37,21 @@ const CONSUMERS_MAX = 1_000;
 export const fillOf = (queue: Pick<MessageQueue, 'length' | 'bytes'>, bounds: QueueBounds): number =>
   Math.min(1, Math.max(queue.length / bounds.messages, queue.bytes / bounds.bytes));
 
-export function sampleOf({ dispatcher: { counters }, durable }: Group, at: number): QueueSample {
+export function sampleOf({ dispatcher: { counters }, messages, source }: Queue, at: number): QueueSample {
   return {
     at,
-    received: Math.max(0, (durable?.queue.next ?? 0) - counters.firstNumber) + counters.unstored,
+    received: Math.max(0, messages.next - counters.firstNumber) + counters.unstored,
     acknowledged: counters.acknowledged,
     redelivered: counters.redelivered,
-    failures: durable?.source.failures ?? 0,
-    messages: durable?.queue.length ?? 0,
-    bytes: durable?.queue.bytes ?? 0,
+    failures: source.failures,
+    messages: messages.length,
+    bytes: messages.bytes,
   };
 }
 
 /** Returns null if the member is not connected. */
 export function consumerViewOf(
-  { dispatcher }: Group,
+  { dispatcher }: Queue,
   member: GroupMember,
   connections: FlowConnections,
   now: number,
@@ -81,18 +81,17 @@ export function consumerViewOf(
   };
 }
 
-/** `samples`: the recent ones, oldest first. Returns null if the group has no durable queue. */
+/** `samples`: the recent ones, oldest first. Returns null unless the queue is durable. */
 export function flowOf(
-  group: Group,
+  queue: Queue,
   samples: readonly QueueSample[],
   { connections, broker: { space } }: FlowSources,
   now: number,
 ): QueueFlow | null {
-  const { durable, dispatcher, declared } = group;
-  if (durable === null) return null;
-  const { queue, source } = durable;
-  const bounds = declared === null ? durable.bounds : space.boundsOf(declared);
-  const current = sampleOf(group, now);
+  if (!queue.isDurable) return null;
+  const { messages, source, dispatcher, declared } = queue;
+  const bounds = declared === null ? queue.bounds : space.boundsOf(declared);
+  const current = sampleOf(queue, now);
   const [first = current] = samples;
   const perSecond = (key: keyof QueueSample): number =>
     (Math.max(0, current[key] - first[key]) * 1_000) / Math.max(SPAN_MS_MIN, now - first.at);
@@ -109,31 +108,31 @@ export function flowOf(
   const secondsLeft = (key: 'messages' | 'bytes'): number =>
     Math.max(1, bounds[key] - current[key]) / perSecond(key);
   const growth = storedSizeOf({ length: perSecond('messages'), bytes: perSecond('bytes') });
-  const onDisk = hasShare(durable)
-    ? Math.max(1, space.spaceFor(storedSizeOf(queue), space.shareOf(durable))) / growth
+  const onDisk = hasShare(queue)
+    ? Math.max(1, space.spaceFor(storedSizeOf(messages), space.shareOf(queue))) / growth
     : Infinity;
   const leftMs = Math.round(1_000 * Math.min(secondsLeft('messages'), secondsLeft('bytes'), onDisk));
   const fullInMs = isGrowing && leftMs < Infinity ? leftMs : null;
   const { count: waiting, dueAt } = source.backoff;
-  const unacknowledged = queue.length - source.undelivered;
+  const unacknowledged = messages.length - source.undelivered;
   const retrying = Math.min(waiting, source.undelivered);
   const delayed = Math.min(source.delayed.count, source.undelivered - retrying);
   const ready = source.undelivered - retrying - delayed;
-  const { count, consumers } = consumersOf(group, connections, now);
+  const { count, consumers } = consumersOf(queue, connections, now);
   const stall = stallOf({
     name: declared?.name ?? '',
     isPaused: declared?.terms?.isPaused === true,
-    isFull: fillLevelOf(fillOf(queue, bounds)) === 'full' || space.isFull(durable),
+    isFull: fillLevelOf(fillOf(messages, bounds)) === 'full' || space.isFull(queue),
     delayedMs: source.delayed.dueAt - now,
     retryingMs: dueAt - now,
-    isForTopics: group.declared?.name === DELAYED_QUEUE_NAME,
-    isDamaged: queue.damagedFrom < Infinity,
+    isForTopics: queue.name === DELAYED_QUEUE_NAME,
+    isDamaged: messages.damagedFrom < Infinity,
     limit: dispatcher.limitReached,
     refusal: source.refusal?.why,
     inDoubt: source.locked,
     oversizedBytes: dispatcher.oversizedBytes,
     // The messages of a shared subscription have no time of arrival.
-    ageMs: now - (queue.oldestAt ?? samples.findLast(({ messages }) => messages === 0)?.at ?? first.at),
+    ageMs: now - (messages.oldestAt ?? samples.findLast((one) => one.messages === 0)?.at ?? first.at),
     failuresPerSecond: perSecond('failures'),
     ...{ ready, unacknowledged, delayed, retrying, rates, fullInMs, consumers },
   });
@@ -144,7 +143,7 @@ export function flowOf(
     inDoubt: source.locked,
     delayed: delayed + retrying,
     retrying,
-    waitingSince: delayed === queue.length ? null : source.delayed.waitingSince,
+    waitingSince: delayed === messages.length ? null : source.delayed.waitingSince,
     consumers: count,
     totals: { received, acknowledged, redelivered },
     rates,
@@ -153,13 +152,13 @@ export function flowOf(
   };
 }
 
-function consumersOf(group: Group, connections: FlowConnections, now: number) {
+function consumersOf(queue: Queue, connections: FlowConnections, now: number) {
   const consumers: ConsumerFacts[] = [];
   let count = 0;
-  for (const [member] of group.members) {
+  for (const [member] of queue.members) {
     if (member.consumer === null || member.consumer.isBrowser === true) continue;
     count += 1;
-    const view = count > CONSUMERS_MAX ? null : consumerViewOf(group, member, connections, now);
+    const view = count > CONSUMERS_MAX ? null : consumerViewOf(queue, member, connections, now);
     if (view !== null) consumers.push(view);
   }
   return { count, consumers };

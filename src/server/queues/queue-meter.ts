@@ -1,12 +1,6 @@
 /** Samples the counters of all queues on the active server, for their rates and their history. */
 import type { SlicedWork } from '../../base/index.ts';
-import {
-  deadLetterQueueOf,
-  isDeadLetterQueue,
-  subscriptionKey,
-  type Broker,
-  type Group,
-} from '../../core/broker/index.ts';
+import { deadLetterQueueOf, isDeadLetterQueue, type Broker, type Queue } from '../../core/broker/index.ts';
 import type { QueueFlow } from '../../core/verdict/index.ts';
 import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import { flowOf, NO_COUNTS, sampleOf, type FlowConnections, type QueueSample } from './queue-flow.ts';
@@ -18,7 +12,7 @@ const SAMPLES_MAX = 6;
 
 export type QueueMeterDeps = MonitorDeps &
   Readonly<{
-    broker: Pick<Broker, 'groups' | 'queues' | 'space'>;
+    broker: Pick<Broker, 'durableQueues' | 'queues' | 'space'>;
     connections: FlowConnections;
   }>;
 
@@ -26,7 +20,7 @@ export class QueueMeter extends Monitor {
   readonly history = new QueueHistory();
   readonly #deps: QueueMeterDeps;
   /** Oldest first. A queue has none until its first message. */
-  #samples = new WeakMap<Group, QueueSample[]>();
+  #samples = new WeakMap<Queue, QueueSample[]>();
   /** When the last complete round of samples began. */
   #sampledAt = 0;
 
@@ -46,35 +40,35 @@ export class QueueMeter extends Monitor {
   }
 
   /** Returns null if this server is not active. */
-  flowOf(group: Group | null): QueueFlow | null {
-    if (group === null || !this.isRunning) return null;
-    return flowOf(group, this.#samplesOf(group), this.#deps, this.now());
+  flowOf(queue: Queue | null): QueueFlow | null {
+    if (queue === null || !this.isRunning) return null;
+    return flowOf(queue, this.#samplesOf(queue), this.#deps, this.now());
   }
 
-  #samplesOf(group: Group): QueueSample[] {
-    return this.#samples.get(group) ?? [this.#firstSample(group)];
+  #samplesOf(queue: Queue): QueueSample[] {
+    return this.#samples.get(queue) ?? [this.#firstSample(queue)];
   }
 
   /** Estimates what the queue had when its counters were 0. */
-  #firstSample(group: Group): QueueSample {
-    const { at, failures, messages, bytes, received, acknowledged } = sampleOf(group, this.#sampledAt);
+  #firstSample(queue: Queue): QueueSample {
+    const { at, failures, messages, bytes, received, acknowledged } = sampleOf(queue, this.#sampledAt);
     const before = Math.max(0, messages - received + acknowledged);
     return { at, failures, messages: before, bytes: (bytes * before) / Math.max(1, messages), ...NO_COUNTS };
   }
 
   protected *poll(): SlicedWork<number> {
-    const { groups, queues } = this.#deps.broker;
+    const { broker } = this.#deps;
+    const { queues } = broker;
     const at = this.now();
     const names = new Set<string>();
-    for (const group of groups.withDurableQueue()) {
-      const name = group.declared?.name ?? subscriptionKey(group.names);
+    for (const queue of broker.durableQueues()) {
+      const { name } = queue;
       const isPartOfOther =
         isDeadLetterQueue(name) && queues.get(name.slice(deadLetterQueueOf('').length)) !== null;
       if (!isPartOfOther && queues.get(name)?.origin !== 'temporary') {
         names.add(name);
-        this.#sample(group, name, at);
-        if (group.declared !== null && group.durable !== null)
-          yield* group.durable.source.delayed.recount(this.now());
+        this.#sample(queue, name, at);
+        if (queue.declared !== null) yield* queue.source.delayed.recount(this.now());
       }
       yield;
     }
@@ -84,10 +78,10 @@ export class QueueMeter extends Monitor {
     return SAMPLE_MS;
   }
 
-  #sample(group: Group, name: string, at: number): void {
-    const sample = sampleOf(group, this.now());
-    if (sample.messages + sample.received + sample.acknowledged === 0 && !this.#samples.has(group)) return;
-    const samples = this.#samplesOf(group);
+  #sample(queue: Queue, name: string, at: number): void {
+    const sample = sampleOf(queue, this.now());
+    if (sample.messages + sample.received + sample.acknowledged === 0 && !this.#samples.has(queue)) return;
+    const samples = this.#samplesOf(queue);
     const last = samples.at(-1) ?? sample;
     this.history.add(name, at, sample.messages, {
       received: Math.max(0, sample.received - last.received),
@@ -96,6 +90,6 @@ export class QueueMeter extends Monitor {
     });
     // Reusing the oldest keeps thousands of queues from filling the garbage collector's old space.
     samples.push(samples.length < SAMPLES_MAX ? sample : Object.assign(samples.shift() ?? {}, sample));
-    this.#samples.set(group, samples);
+    this.#samples.set(queue, samples);
   }
 }

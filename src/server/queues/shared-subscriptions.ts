@@ -1,46 +1,47 @@
 /** Reports MQTT's durable shared subscriptions as queues, under the name `$share/<group>/<filter>`. */
-import { subscriptionKey, type Broker, type Group } from '../../core/broker/index.ts';
+import { type Broker, type Queue } from '../../core/broker/index.ts';
 import type { QueueReport } from '../../core/verdict/index.ts';
 import { fillOf } from './queue-flow.ts';
 import type { QueueMeter } from './queue-meter.ts';
 
 const NAME_MAX = 500;
 
-/** Returns the group of a queue or of a durable shared subscription; null if there is none of this name. */
-export function groupNamed({ groups }: Pick<Broker, 'groups'>, name: string): Group | null {
+/** Returns a declared queue, or that of a durable shared subscription; null if there is none of this name. */
+export function queueNamed(broker: Pick<Broker, 'queue' | 'sharedSubscription'>, name: string): Queue | null {
   const [, group, filter = ''] = /^\$share\/([^/]+)\/(.+)$/s.exec(name) ?? [];
-  const found = groups.queue(name) ?? (group === undefined ? null : groups.named({ group, filter }));
-  return found?.durable ? found : null;
+  const found =
+    broker.queue(name) ?? (group === undefined ? null : broker.sharedSubscription({ group, filter })?.queue);
+  return found?.isDurable === true ? found : null;
 }
 
-/** Returns null unless the group is a durable shared subscription. */
+/** Returns null unless it is the queue of a durable shared subscription. */
 export function sharedSubscriptionReport(
-  group: Group | null,
+  queue: Queue | null,
   meter: Pick<QueueMeter, 'flowOf'>,
 ): QueueReport | null {
-  if (!group?.durable || group.declared !== null) return null;
-  const { queue, bounds } = group.durable;
+  if (queue?.kind !== 'shared' || !queue.isDurable) return null;
+  const { messages, bounds } = queue;
   return {
-    name: subscriptionKey(group.names),
+    name: queue.name,
     state: 'ready',
     origin: 'subscription',
-    messages: queue.length,
-    bytes: queue.bytes,
-    fill: fillOf(queue, bounds),
-    oldestAt: queue.oldestAt,
-    readers: group.dispatcher.counters.consumers.size,
+    messages: messages.length,
+    bytes: messages.bytes,
+    fill: fillOf(messages, bounds),
+    oldestAt: messages.oldestAt,
+    readers: queue.dispatcher.counters.consumers.size,
     deadLetters: 0,
-    ...meter.flowOf(group),
+    ...meter.flowOf(queue),
   };
 }
 
-/** Yields null for each other group, so that the caller may pause. A filter can have 64 KiB, so names are cut for events. */
+/** Yields null for each other queue, so that the caller may pause. A filter can have 64 KiB, so names are cut for events. */
 export function* monitoredSubscriptions(
-  { groups }: Pick<Broker, 'groups'>,
+  broker: Pick<Broker, 'durableQueues'>,
   meter: Pick<QueueMeter, 'flowOf'>,
 ): Iterable<QueueReport | null> {
-  for (const group of groups.withDurableQueue()) {
-    const report = sharedSubscriptionReport(group, meter);
+  for (const queue of broker.durableQueues()) {
+    const report = sharedSubscriptionReport(queue, meter);
     yield report && { ...report, name: report.name.slice(0, NAME_MAX) };
   }
 }

@@ -207,7 +207,7 @@ class Run {
     for (const message of model.messages.splice(0))
       if (message.heldBy !== null) this.#gone.push([message.heldBy as Consumer, this.#unacked.get(message)]);
     model.owners.clear();
-    this.#commit({ type: 'purgeQueue', queue: this.#group.durable.opId });
+    this.#commit({ type: 'purgeQueue', queue: this.#group.opId });
   }
 
   #settleGone(): void {
@@ -217,7 +217,7 @@ class Run {
   }
 
   get #group() {
-    return this.#broker.groups.queue('q');
+    return this.#broker.queue('q');
   }
 
   #commit(...ops: readonly Op[]): void {
@@ -256,7 +256,7 @@ class Run {
 
   /** The numbers of the stored messages, by their IDs. */
   get #numbers(): Map<number, number> {
-    const queued = [...this.#group.durable.queue.since(0)];
+    const queued = [...this.#group.messages.since(0)];
     return new Map(queued.map(({ message, number }) => [idOf(message), number]));
   }
 
@@ -294,7 +294,7 @@ class Run {
   #remove(message: ModelMessage): void {
     this.#commit({
       type: 'settleShared',
-      group: this.#group.durable.opId,
+      group: this.#group.opId,
       numbers: [this.#numbers.get(message.id)],
     });
     this.model.remove(message);
@@ -317,7 +317,7 @@ class Run {
   #dispatch(): void {
     const { model } = this;
     const { groupDispatch } = this.#broker;
-    const { source, queue } = this.#group.durable;
+    const { source, messages: queue } = this.#group;
     if (this.#hasSmallLimits) source.limits = SMALL_LIMITS;
     if (this.#proposed.length > 0) this.#commit(...this.#proposed.splice(0));
     // As the expiry sweep does.
@@ -325,10 +325,7 @@ class Run {
       ({ expiresAt, heldBy }) => expiresAt <= model.now && heldBy === null,
     );
     if (expired.length > 0)
-      groupDispatch.expire(
-        'q',
-        expired.map(({ id }) => this.#numbers.get(id)),
-      );
+      this.#group.dispatcher.dropExpired(expired.map(({ id }) => this.#numbers.get(id)));
     for (let ops: readonly Op[] | null = null; ops?.length !== 0 || groupDispatch.wakeAt <= model.now;) {
       ops = this.#takeOps();
       if (ops.length > 0) this.#commit(...ops);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Message } from '../../../src/core/broker/index.ts';
-import { MemoryQueue } from '../../../src/core/broker/queues/queue.ts';
+import { MemoryQueue } from '../../../src/core/broker/queues/message-queue.ts';
 import { contentOf } from '../../support/memory/broker-harness.ts';
 
 const marks = { qos: 1, isRetained: false, ids: [] } as const;

@@ -50,7 +50,7 @@ test('a message goes to those whose subscriptions match when it is applied, what
 
 test('a change clears the results, and none is kept for a long address', () => {
   const known = new RouteCache();
-  const some = { sessions: [], groups: [] };
+  const some = { sessions: [], queues: [] };
   known.set('a', some);
   expect(known.get('a')).toBe(some);
   known.clear();
@@ -64,7 +64,7 @@ test('a crowd that publishes in turn finds results, and a later crowd replaces t
   const foundIn = (crowd: string): number => {
     let found = 0;
     for (let n = 0; n < 5_000; n += 1)
-      if (known.get(`${crowd}/${n}`) === undefined) known.set(`${crowd}/${n}`, { sessions: [], groups: [] });
+      if (known.get(`${crowd}/${n}`) === undefined) known.set(`${crowd}/${n}`, { sessions: [], queues: [] });
       else found += 1;
     return found;
   };

@@ -54,7 +54,7 @@ test('retained messages, wills and annotations keep only their own bytes, even a
   const check = (of: Broker): void => {
     expect(wasted(of.retainedAt('order/1')?.payload)).toBe(0);
     expect(wasted(of.willOf('device')?.will.payload)).toBeLessThan(64);
-    expect(wasted(of.groups.queue('orders')?.durable?.annotationsOf(0))).toBe(0);
+    expect(wasted(of.queue('orders')?.record?.annotationsOf(0))).toBe(0);
   };
   store.checkpoint(broker);
   check(broker);

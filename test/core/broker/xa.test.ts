@@ -69,8 +69,7 @@ function withOrders(bounds: object = {}, terms: object = {}) {
   return { broker: committer.broker, outcomes, texts, restarted };
 }
 
-const stagesIn = ({ groups }: Broker) =>
-  [0, 1].map((number) => groups.queue('orders')?.durable?.source.stageOf(number));
+const stagesIn = (broker: Broker) => [0, 1].map((number) => broker.queue('orders')?.source.stageOf(number));
 
 test('a lock outlasts a restart, and no second branch gets the message', () => {
   const { broker, outcomes, restarted } = withOrders();
@@ -102,7 +101,7 @@ test('dropOldest passes over locked messages, even above its limit, and a rollba
 test('a commit works although its message was dropped or purged', () => {
   const { broker, outcomes, texts, restarted } = withOrders({ messages: 2, whenFull: 'dropOldest' });
   outcomes(prepare('x', [], [0]), prepare('y', [], [1]), publish('$queue/orders', 'c'));
-  expect(restarted().groups.queue('orders')?.durable?.source.undelivered).toBe(1);
+  expect(restarted().queue('orders')?.source.undelivered).toBe(1);
   expect([outcomes(resolve('x', 'commit')), texts('orders')]).toEqual([['accepted'], ['b', 'c']]);
   outcomes({ type: 'purgeQueue', queue: ORDERS }, publish('$queue/orders', 'd'));
   expect([outcomes(resolve('y', 'commit')), texts('orders'), restarted().digest()]).toEqual([

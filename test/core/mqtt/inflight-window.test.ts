@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { UnackedDelivery, Message, type QueuedQos } from '../../../src/core/broker/index.ts';
-import { Group, type GroupContext } from '../../../src/core/broker/groups/group.ts';
+import { Queue, type QueueContext } from '../../../src/core/broker/queues/queue.ts';
 import { Qos2State } from '../../../src/core/broker/sessions/qos2-state.ts';
 import { CheckpointTracker } from '../../../src/core/broker/checkpoint/checkpoint-tracker.ts';
 import { DropCounter } from '../../../src/core/broker/queues/drops.ts';
@@ -8,7 +8,7 @@ import { ClientDrops } from '../../../src/core/broker/queues/client-drops.ts';
 import { LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { MemberDeliveries } from '../../../src/core/broker/queues/unacked-deliveries.ts';
 import { PAGING } from '../../../src/core/broker/checkpoint/paging.ts';
-import { MemoryQueue } from '../../../src/core/broker/queues/queue.ts';
+import { MemoryQueue } from '../../../src/core/broker/queues/message-queue.ts';
 import { EMPTY_STATE } from '../../../src/core/broker/checkpoint/state-reader.ts';
 import { Session } from '../../../src/core/broker/sessions/session.ts';
 import { DispatchQueue } from '../../../src/core/broker/queues/dispatch-queue.ts';
@@ -33,7 +33,7 @@ const terms = (inFlightMax: number, fits: WindowSettings['fits'] = () => true): 
 
 const fitsOne: WindowSettings['fits'] = ({ message }) => message.payload.length <= 1;
 
-const NOTHING_AROUND: GroupContext = {
+const NOTHING_AROUND: QueueContext = {
   checkpoints: new CheckpointTracker(EMPTY_STATE, PAGING),
   locals: new LocalQueues(Infinity, new ClientDrops()),
   drops: new DropCounter(),
@@ -273,7 +273,7 @@ function lendTo(session: Part, ...texts: readonly string[]): void {
   session.groupDeliveries ??= new MemberDeliveries();
   for (const text of texts) {
     const delivery = { message: messageOf(text), qos: 1, isRetained: false, ids: [] } as const;
-    const group = new Group({ group: 'g', filter: 'x' }, NOTHING_AROUND);
+    const group = new Queue('shared', { group: 'g', filter: 'x' }, NOTHING_AROUND);
     const stock = new DispatchQueue<UnackedDelivery>(new MemoryQueue());
     const member = new Session(
       { clientId: 'c', user: null, bounds: capacityFor(9), expirySeconds: 0, detachedAt: null },

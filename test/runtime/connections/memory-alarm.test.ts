@@ -38,8 +38,6 @@ test('the client that holds most is disconnected with the reason, and its messag
   await pair.run(1_000);
   expect(clients.map(({ isEnded }) => isEnded)).toEqual([true, false, false]);
   expect(pair.said('because the server is nearly out of memory')).toBe(true);
-  expect([pair.lengthOf('q400'), pair.server.broker.groups.queue('q400').durable.failures.size]).toEqual([
-    400, 0,
-  ]);
+  expect([pair.lengthOf('q400'), pair.server.broker.queue('q400').record.failures.size]).toEqual([400, 0]);
   expect(pair.server.connections.disconnectLargest(Infinity), 'a small client stays').toBe(1);
 });

@@ -122,10 +122,10 @@ test('consumers that leave before their search ends reach their messages, and re
 
 test('while the server searches, the status does not blame the program', async () => {
   const server = await withBacklog();
-  const earlier = sampleOf(server.broker.groups.queue('q'), server.context.pairClock.now() - 20_000);
+  const earlier = sampleOf(server.broker.queue('q'), server.context.pairClock.now() - 20_000);
   const stall = () =>
     flowOf(
-      server.broker.groups.queue('q'),
+      server.broker.queue('q'),
       [earlier],
       { connections: { connectionOf: () => null }, broker: server.broker },
       server.context.pairClock.now(),

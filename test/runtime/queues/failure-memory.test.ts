@@ -26,14 +26,14 @@ function failing(server: DestinationServer, name: string, count: number): Receiv
 }
 
 const failedIn = ({ broker }: DestinationServer, name: string): number =>
-  broker.groups.queue(name).durable.failures.size;
+  broker.queue(name).record.failures.size;
 
 test('queues stop when failures take a part of the memory, but not one with only a few', async () => {
   const server = await start();
   const names = numbered(4, 'q');
   for (const name of names) failing(server, name, 2_000);
   expect(names.map((name) => failedIn(server, name))).toEqual([1_700, 500, CREDIT, CREDIT]);
-  expect(server.broker.groups.queue('q0').dispatcher.limitReached).toEqual({ name: 'memory', count: 1_700 });
+  expect(server.broker.queue('q0').dispatcher.limitReached).toEqual({ name: 'memory', count: 1_700 });
   const few = failing(server, 'few', 9);
   server.send('few', ['next']);
   expect(few.texts()).toEqual(['next']);
@@ -82,5 +82,5 @@ test('a message that keeps failing in front of those with a count gets one too',
     reader.consumer.fail(reader.next().unacked, 'it threw');
     server.commit();
   }
-  expect(server.broker.groups.queue('q').durable.failuresOf(0)).toBeGreaterThan(0);
+  expect(server.broker.queue('q').record.failuresOf(0)).toBeGreaterThan(0);
 });

@@ -78,7 +78,7 @@ test.each(['.dead', '.dead.*'])(
   'a queue that names its own queue%s costs no work for the others',
   async (suffix) => {
     const server = await start({});
-    const { queues, groups } = server.broker;
+    const { queues } = server.broker;
     const commit = (op: Op): void => {
       server.context.propose(op, null);
       server.commit();
@@ -86,7 +86,7 @@ test.each(['.dead', '.dead.*'])(
     const define = (name: string, terms = {}): void =>
       commit({ type: 'defineQueue', origin: 'operator', name, settings: DEAD_LETTER_SETTINGS, terms });
     const named = `q0${suffix.replace('*', 'q0')}`;
-    const isMarked = () => groups.queue(named)?.durable?.source.hasDeadLetters;
+    const isMarked = () => server.broker.queue(named)?.source.hasDeadLetters;
     define(named);
     const checks = vi.spyOn(queues.deadLetterQueues, 'has');
     for (let n = 0; n < 30; n += 1) define(`q${n}`, { deadLetterQueue: `q${n}${suffix}` });

@@ -1,7 +1,6 @@
 /** Backoff, last attempts and pauses. Source: docs/reference/queues.md. */
 import { describe, expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
-import type { Groups } from '../../../src/core/broker/groups/groups.ts';
 import { PAGING } from '../../../src/core/broker/index.ts';
 import type { QueueTerms } from '../../../src/core/broker/operations/queue-terms.ts';
 import { WaitingMessages } from '../../../src/core/broker/queues/waiting-messages.ts';
@@ -27,8 +26,7 @@ function failAll(server: DestinationServer, reader: Receiver): void {
   server.commit();
 }
 
-const durableOf = ({ broker }: DestinationServer) =>
-  required((broker.groupDispatch as Groups).queue('q')?.durable, 'the queue');
+const durableOf = ({ broker }: DestinationServer) => required(broker.queue('q'), 'the queue');
 
 describe('backoff', () => {
   test('the waits grow up to their limit, and the last failure makes a dead letter', async () => {
@@ -211,7 +209,7 @@ test('messages that consumers fail until they are dead letters are a burst', asy
   server.send('q', numbered(5));
   const reader = server.receiver('q');
   while (reader.received.length > 0) failAll(server, reader);
-  expect(server.broker.queues.bursts.lastAt(durableOf(server).queue)).not.toBeNull();
+  expect(server.broker.queues.bursts.lastAt(durableOf(server).messages)).not.toBeNull();
 });
 
 test("a message that kills an MQTT client makes no dead letter in the client's other queue", async () => {

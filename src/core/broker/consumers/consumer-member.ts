@@ -1,7 +1,7 @@
-/** Makes a `QueueConsumer` a member of a group, so that the group's dispatcher serves it like an MQTT session. */
+/** Makes a `QueueConsumer` a member of a queue, so that the queue's dispatcher serves it like an MQTT session. */
 import type { Selector } from '../../selector/index.ts';
-import type { Group } from '../groups/group.ts';
-import type { Groups } from '../groups/groups.ts';
+import type { Queue } from '../queues/queue.ts';
+import type { GroupDispatch } from '../groups/group-dispatch.ts';
 import type { TransientDelivery } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
@@ -33,8 +33,12 @@ function fixedMemory(bytesMax = 1024 * 1024): DeliveryMemory {
 /** A client that releases a message each time it can't process it would otherwise get it for ever. */
 const RELEASES_MAX = 20;
 
-/** `leave`: removes the member from the group. */
-export type Membership = Readonly<{ groups: Groups; group: Group; leave: (member: GroupMember) => void }>;
+/** `leave`: removes the member from the queue. */
+export type Membership = Readonly<{
+  dispatch: GroupDispatch;
+  queue: Queue;
+  leave: (member: GroupMember) => void;
+}>;
 
 export class ConsumerMember implements QueueConsumer, GroupMember {
   readonly clientId: string;
@@ -44,7 +48,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   readonly groupDeliveries = new MemberDeliveries();
   /** Messages for a browser, and presettled ones whose removal is committed. */
   readonly pendingQos0: TransientDelivery[] = [];
-  /** A group gives these two only to members with QoS 2, and to those of an MQTT shared subscription. */
+  /** A queue gives these two only to members with QoS 2, and to those of an MQTT shared subscription. */
   readonly queue = { add: ({ address }: Message): never => notForConsumers(address) };
   readonly sendTransient = ({ message }: TransientDelivery): never => notForConsumers(message.address);
   readonly onReady: () => void;
@@ -77,8 +81,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       fits: ({ message }) => options.fits(message),
       memory,
     };
-    const { group } = membership;
-    group.join(this, plainSubscription(group.names.filter, options.mode === 'presettled' ? 0 : 1), null);
+    const { queue } = membership;
+    queue.join(this, plainSubscription(queue.names.filter, options.mode === 'presettled' ? 0 : 1));
   }
 
   get isAttached(): boolean {
@@ -90,7 +94,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   }
 
   get undelivered(): number {
-    const { dispatcher } = this.#membership.group;
+    const { dispatcher } = this.#membership.queue;
     return this.#options.mode === 'browse' || dispatcher.hasNothingFor(this) ? 0 : dispatcher.undelivered;
   }
 
@@ -104,13 +108,13 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   reclaim(number: number, now: number): ConsumedMessage | null {
     const { waiting } = this.groupDeliveries;
-    return this.#membership.group.dispatcher.reclaim(this, number, now)
+    return this.#membership.queue.dispatcher.reclaim(this, number, now)
       ? this.#consume(this.groupDeliveries.takeExcess(waiting)[0] ?? null)
       : null;
   }
 
   takeOps(now: number): readonly Op[] {
-    return this.#membership.group.dispatcher.takeOps(now);
+    return this.#membership.queue.dispatcher.takeOps(now);
   }
 
   #consume(unacked: UnackedDelivery | null): ConsumedMessage | null {
@@ -128,22 +132,22 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   offer(isDraining = false): void {
     if (!this.isAttached) return;
-    const { groups, group } = this.#membership;
+    const { dispatch, queue } = this.#membership;
     if (this.groupDeliveries.waiting > 0)
       for (const unacked of this.groupDeliveries.takeExcess(this.#options.credit()))
         unacked.owner.requeue(unacked, null);
     if (this.#untaken() === 0) this.#memory.sentAll();
     this.#isDrained = false;
-    groups.offer(this);
-    groups.awaitDrain(
+    dispatch.offer(this);
+    dispatch.awaitDrain(
       this,
       isDraining
         ? () =>
             (this.#isDrained =
               this.#untaken() === 0 &&
               this.#options.credit() > 0 &&
-              !groups.isBusy(group.dispatcher) &&
-              group.dispatcher.hasNothingFor(this))
+              !dispatch.isBusy(queue.dispatcher) &&
+              queue.dispatcher.hasNothingFor(this))
         : null,
     );
   }
@@ -173,7 +177,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   retried({ source }: UnackedDelivery): void {
     source.failures += 1;
-    this.#membership.group.dispatcher.counters.redelivered += 1;
+    this.#membership.queue.dispatcher.counters.redelivered += 1;
   }
 
   reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void {
@@ -186,10 +190,10 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   close(end: ConsumerEnd, which?: LostConsumer): void {
     if (!this.isAttached) return;
-    const { groups, group, leave } = this.#membership;
+    const { dispatch, queue, leave } = this.#membership;
     this.consumer = null;
     this.#memory.sentAll();
-    groups.forget(this);
+    dispatch.forget(this);
     const held = this.groupDeliveries.takeUnacked();
     // Those of a transaction that is being committed must not return: it may already have removed them.
     const returned = held
@@ -200,11 +204,11 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       .map(({ unacked, wasSent }) => ({ unacked, wasSent: wasSent && end !== 'clean' }));
     // A program that waits for its commit has only prefetched the others.
     const hasFailed = end === 'lost' && !held.some(({ unacked }) => unacked.stage === 'committing');
-    group.dispatcher.requeueUnacked(returned, hasFailed, which);
+    queue.dispatcher.requeueUnacked(returned, hasFailed, which);
     const unsent = this.pendingQos0.splice(0);
     // A deleted queue has no members.
-    if (!group.has(this)) return;
-    if (this.#options.mode === 'presettled') for (const { message } of unsent) group.requeueUnsent(message);
+    if (!queue.members.has(this)) return;
+    if (this.#options.mode === 'presettled') for (const { message } of unsent) queue.requeueUnsent(message);
     leave(this);
   }
 

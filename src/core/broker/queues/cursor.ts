@@ -14,7 +14,7 @@ import { numberOf, rankOf } from './held-messages.ts';
 import { IdSearch, type IdIndex } from './id-index.ts';
 import { MessageGroups, type Owner } from './message-groups.ts';
 import { DEFAULT_ONLY, type Priorities } from './priorities.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 import { UnreadNumbers } from './unread-numbers.ts';
 
 /** Each of these costs as much as skipping one more message: bytes that are read, or decoded for a selector, and its steps. */

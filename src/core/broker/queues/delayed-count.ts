@@ -5,7 +5,7 @@
 import { STEP_BYTES, type SlicedWork } from '../../../base/index.ts';
 import { queuedBytes, queuedTimes } from '../checkpoint/stored-page.ts';
 import type { QueuedMessage } from '../operations/delivery.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 
 const BLOCK = 256;
 /** One `recount` stops after this much work, and the next one continues. */

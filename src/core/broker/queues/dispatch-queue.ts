@@ -17,7 +17,7 @@ import type { IdIndex } from './id-index.ts';
 import type { Owner } from './message-groups.ts';
 import { Priorities } from './priorities.ts';
 import type { QueuePolicy } from './queue-policy.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 import type { Stage } from './stages.ts';
 import { type BackoffState, NONE_WAITING, WaitingMessages } from './waiting-messages.ts';
 

@@ -16,7 +16,6 @@ import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
 import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
-import type { Subscription } from '../operations/subscription.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
 import { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
@@ -25,6 +24,7 @@ import type { DeliveryTracking } from './delivery-bounds.ts';
 import { DirectDeliveries, takesDirect } from './direct-deliveries.ts';
 import type { DispatchLimits } from './dispatch-limits.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
+import type { DispatchedQueue } from './dispatched-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
 import { LocalMigration } from './local-migration.ts';
 import { OversizedMessages } from './oversized-messages.ts';
@@ -32,7 +32,7 @@ import { PrefetchCounts } from './prefetch-counts.ts';
 import { type AcknowledgementTimes, ConsumerCounters, QueueCounters } from './queue-counters.ts';
 import type { Selection } from './selection.ts';
 import { type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
-import { type DropContext, type SettledGroup, Settlements } from './settlements.ts';
+import { type DropContext, Settlements } from './settlements.ts';
 import {
   type DeliveryOwner,
   type Fault,
@@ -55,20 +55,6 @@ const BOUNDS_KEPT_MS = 100;
 const READ_STEP_BYTES = 8 * 1024;
 /** For each message that a cursor skips. */
 const SKIP_STEPS = 0.25;
-
-/** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
-export interface DispatchableGroup extends SettledGroup {
-  /** The queue that only the active server has. */
-  readonly local: DispatchQueue<UnackedDelivery>;
-  /** True if the durable queue takes no new messages, because no durable member needs it any more. */
-  readonly isRetired: boolean;
-  /** Number of members, including those that are not connected. */
-  readonly memberCount: number;
-  /** The member's subscription. */
-  subscriptionOf(member: GroupMember): Subscription;
-  /** Requeues a message that was taken out for a member but couldn't be delivered. */
-  requeueUnsent(message: Message): void;
-}
 
 /** Receives a dispatcher's notifications of new work. */
 export interface DispatcherContext extends DropContext, SelectionContext {
@@ -98,7 +84,7 @@ const takesTransient = (consumer: Consumer): boolean =>
 
 export class Dispatcher implements DeliveryOwner {
   readonly counters = new QueueCounters();
-  readonly #group: DispatchableGroup;
+  readonly #group: DispatchedQueue;
   readonly #context: DispatcherContext;
   readonly #members: ConnectedMembers;
   /** Those that have connected soon after a takeover, and have had no capacity yet. */
@@ -119,13 +105,13 @@ export class Dispatcher implements DeliveryOwner {
   #lowersAt: number | null = Infinity;
   readonly #migration: LocalMigration;
 
-  constructor(group: DispatchableGroup, context: DispatcherContext) {
+  constructor(group: DispatchedQueue, context: DispatcherContext) {
     this.#group = group;
     this.#context = context;
     this.#selections = new Selections(group, context);
     this.#members = new ConnectedMembers({
       selections: this.#selections,
-      sources: () => [group.durable?.source, group.local],
+      sources: () => [group.stored ?? undefined, group.local],
       onActivated: (member) => this.offer(member),
       onGroupsFreed: () => this.onMessageAdded(),
     });
@@ -146,7 +132,7 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   get undelivered(): number {
-    const { undelivered, backoff } = this.#source();
+    const { undelivered, backoff } = this.#group.source;
     return this.#isStopped() ? 0 : Math.max(undelivered - backoff.count - backoff.heldBack, 0);
   }
 
@@ -173,7 +159,7 @@ export class Dispatcher implements DeliveryOwner {
     if (!counters.consumers.has(member))
       counters.consumers.set(member, new ConsumerCounters(counters, this.#context.acknowledgementTimes));
     if (this.#dispatchedAt < this.#context.sharesUntil) (this.#newcomers ??= new Set()).add(member);
-    this.#group.durable?.source.begin();
+    this.#group.stored?.begin();
     if (consumer.isBrowser !== true) this.#prepareBounds();
     else this.storeDirect();
     this.#members.add(member, consumer);
@@ -263,7 +249,7 @@ export class Dispatcher implements DeliveryOwner {
    */
   dispatch(now: number): boolean {
     this.#dispatchedAt = now;
-    const source = this.#source();
+    const source = this.#group.source;
     if (this.#settlements.requeueNext() || this.#restoreWait(source) || source.stepWaits(now)) return true;
     if (this.#direct?.isReturning === true) return false;
     if ((this.#direct?.dueAt ?? Infinity) <= now) this.storeDirect();
@@ -293,7 +279,7 @@ export class Dispatcher implements DeliveryOwner {
   deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
     if (send !== null && this.#direct?.admits(send) === false) return false;
     const { plain, areAllPlain } = this.#selections;
-    const { undelivered, waiting } = this.#source();
+    const { undelivered, waiting } = this.#group.source;
     const isInOrder =
       undelivered + this.#group.local.queue.length === 0 &&
       waiting === null &&
@@ -306,7 +292,7 @@ export class Dispatcher implements DeliveryOwner {
     if (next === null || !takesDirect(next.member)) return false;
     const unacked = new UnackedDelivery(
       { owner: this, member: next.member, delivery: next.delivery, isRedelivery: false, stage: 'direct' },
-      this.#source(),
+      this.#group.source,
     );
     (this.#direct ??= new DirectDeliveries()).add(unacked, send);
     this.#takeTurn(plain, next);
@@ -333,7 +319,7 @@ export class Dispatcher implements DeliveryOwner {
     const consumer = this.#members.all.get(member);
     if (consumer === undefined) return false;
     const selection = this.#selections.of(consumer);
-    const available = this.#group.durable?.source.pick(selection, number);
+    const available = this.#group.stored?.pick(selection, number);
     if (!available) return false;
     this.#dispatchedAt = now;
     const assignment = { member, delivery: this.#deliveryFor(member, available.queued) };
@@ -375,7 +361,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** See `DispatchQueue.isHoldingFor`. */
   isHoldingFor(member: GroupMember, consumer: Consumer): boolean {
-    return this.#group.durable?.source.isHoldingFor(this.#selections.of(consumer), member) === true;
+    return this.#group.stored?.isHoldingFor(this.#selections.of(consumer), member) === true;
   }
 
   /** See `OversizedMessages.firstBytes`. */
@@ -385,8 +371,8 @@ export class Dispatcher implements DeliveryOwner {
 
   /** The limit at which later messages wait too; null if none is reached. */
   get limitReached(): Readonly<{ name: keyof DispatchLimits | 'memory'; count: number }> | null {
-    const { limits, holding, backoff } = this.#source();
-    if (this.#source().hasTooManyWaiting(this.#context.failedMax))
+    const { limits, holding, backoff } = this.#group.source;
+    if (this.#group.source.hasTooManyWaiting(this.#context.failedMax))
       return backoff.count >= this.#context.failedMax
         ? { name: 'memory', count: backoff.count }
         : { name: 'waiting', count: limits.waiting };
@@ -396,16 +382,15 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Drops these expired messages of the durable queue, unless a member has them. */
   dropExpired(numbers: readonly number[]): void {
-    const { durable } = this.#group;
-    if (durable !== null) for (const number of numbers) this.#dropExpired(durable.source, number);
+    for (const number of numbers) this.#dropExpired(this.#group.source, number);
     this.#context.busy(this);
   }
 
   /** Returns the operations to propose. */
   takeOps(now: number): readonly Op[] {
-    if (this.#group.durable === null) return [];
-    const { opId: group } = this.#group.durable;
-    const { bounds } = this.#source();
+    const { opId: group } = this.#group;
+    if (group === null) return [];
+    const { bounds } = this.#group.source;
     const ops = this.#direct?.takeOps(group) ?? [];
     if (bounds?.hasOp === true) ops.unshift(bounds.takeOp());
     for (const [{ clientId }, numbers] of this.#transfers)
@@ -421,13 +406,13 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   onBoundsCommitted(): void {
-    if (this.#source().bounds?.hasOp === true) this.#context.hasOps(this);
+    if (this.#group.source.bounds?.hasOp === true) this.#context.hasOps(this);
     this.onMessageAdded();
   }
 
   /** Call this when the group has a new message. */
   onMessageAdded(): void {
-    const mayResume = this.#lastAttempts?.isIdle === false || this.#source().waiting !== null;
+    const mayResume = this.#lastAttempts?.isIdle === false || this.#group.source.waiting !== null;
     if (this.#selections.mayHaveCandidates || mayResume) this.#context.busy(this);
   }
 
@@ -481,7 +466,7 @@ export class Dispatcher implements DeliveryOwner {
   /** Forgets all unacked deliveries. Called when this server stops being active. */
   reset(): void {
     assert(!this.hasConnectedMembers, 'no client is connected to a server that is no longer active');
-    if (this.#group.durable !== null) this.#resetSource(this.#group.durable.source);
+    if (this.#group.stored !== null) this.#resetSource(this.#group.stored);
   }
 
   readonly #dispatchTo = (selection: Selection): boolean => {
@@ -566,25 +551,21 @@ export class Dispatcher implements DeliveryOwner {
 
   /** The bounds of an empty queue are committed with its next message at the latest, which then need not wait for them. */
   #prepareBounds(): void {
-    const { bounds, queue } = this.#source();
+    const { bounds, queue } = this.#group.source;
     this.#lowersAt = Infinity;
     if (queue.length === 0) bounds?.admit(queue.next, DEFAULT_PRIORITY, 0);
     if (bounds?.hasOp === true) this.#context.hasOps(this);
   }
 
-  #source(): DispatchQueue<UnackedDelivery> {
-    return this.#group.durable?.source ?? this.#group.local;
-  }
-
   /** True if only browsers get messages: the queue is paused, or none may pass those that wait for their redelivery. */
   #isStopped(): boolean {
     const terms = this.#group.declared?.terms;
-    const { waiting } = this.#source();
+    const { waiting } = this.#group.source;
     if (terms?.isPaused === true || waiting === null) return terms?.isPaused === true;
     return (
       this.#group.policy.keepOrder ||
       (waiting.retries.size > 0 && this.#members.all.size <= 1) ||
-      this.#source().hasTooManyWaiting(this.#context.failedMax)
+      this.#group.source.hasTooManyWaiting(this.#context.failedMax)
     );
   }
 
@@ -596,8 +577,8 @@ export class Dispatcher implements DeliveryOwner {
 
   /** True if no body needs to be read until a member has capacity. The expiry sweep checks declared queues. */
   get #canWaitUnread(): boolean {
-    const { declared, durable } = this.#group;
-    return declared !== null && durable !== null && durable.source.delays.dueAt > this.#dispatchedAt;
+    const { declared, source } = this.#group;
+    return declared !== null && source.delays.dueAt > this.#dispatchedAt;
   }
 
   /** Waits for the member's first capacity, because one that never reads would hold up its groups. */
@@ -605,7 +586,7 @@ export class Dispatcher implements DeliveryOwner {
     const { qos } = this.#group.subscriptionOf(member);
     if (!consumer.hasCapacity(qos)) return member.groupDeliveries?.addBlocked(this, qos);
     this.#newcomers?.delete(member);
-    this.#source().addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
+    this.#group.source.addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
   }
 
   #onNothingAvailable(selection: CursorReader): void {
@@ -745,8 +726,7 @@ export class Dispatcher implements DeliveryOwner {
     const { message, qos } = delivery;
     if (member.consumer === null) {
       // It was never sent, so another member may get it.
-      if (this.#group.memberCount > 0) this.#group.requeueUnsent(message);
-      return;
+      return this.#group.requeueUnsent(message);
     }
     if (qos === 0) member.pendingQos0.push(delivery);
     else member.queue.add(message, { ...delivery, qos });
@@ -755,11 +735,11 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Returns the selection's next message. Those of a retired queue come first. */
   #peek(selection: CursorReader): AvailableMessage<UnackedDelivery> | null {
-    const { durable, isRetired, local } = this.#group;
+    const { stored, isRetired, local } = this.#group;
     const { skipsLeft } = selection.budget;
     const available =
-      durable?.source.peek(selection, this.#dispatchedAt) ??
-      (durable === null || isRetired ? local.peek(selection, this.#dispatchedAt) : null);
+      stored?.peek(selection, this.#dispatchedAt) ??
+      (stored === null || isRetired ? local.peek(selection, this.#dispatchedAt) : null);
     const skipped = skipsLeft - selection.budget.skipsLeft;
     if (skipped > 0) this.#context.count(skipped * SKIP_STEPS);
     return available;

@@ -25,7 +25,7 @@ import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-pag
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import { DamagedMessages, type DamageFound, type MessageCopy, type Recount } from './damaged-messages.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 
 /** If a queue is entirely in memory and has no more messages than this, `end` removes them immediately. */
 export const END_MAX = 1000;

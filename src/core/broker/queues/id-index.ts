@@ -10,7 +10,7 @@ import { GeneratedHeaders } from '../operations/generated-headers.ts';
 import type { Message } from '../operations/message.ts';
 import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import { BLOCK_BYTES, HashBlocks, HashSet } from './hash-blocks.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 
 /** A shorter queue has no index. */
 const LENGTH_MIN = 32;

@@ -1,21 +1,18 @@
 /** Moves the messages that a group queued without a durable member to its new durable queue, a few at a time. */
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
-import type { DispatchQueue } from './dispatch-queue.ts';
+import type { DispatchedQueue } from './dispatched-queue.ts';
 import type { Selection } from './selection.ts';
-import type { UnackedDelivery } from './unacked-deliveries.ts';
 
 /** Maximum number of messages moved at the same time. They are in memory twice until they arrive. */
 const MIGRATING_MAX = 64;
 
-type MigratingGroup = Readonly<{ local: DispatchQueue<UnackedDelivery> }>;
-
 export class LocalMigration {
-  readonly #group: MigratingGroup;
+  readonly #group: DispatchedQueue;
   /** Numbers in the local queue that are being moved, in order. */
   #numbers: number[] = [];
 
-  constructor(group: MigratingGroup) {
+  constructor(group: DispatchedQueue) {
     this.#group = group;
   }
 

@@ -7,7 +7,7 @@ import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { isFullFor } from './overflow.ts';
-import { MemoryQueue, type MessageQueue } from './queue.ts';
+import { MemoryQueue, type MessageQueue } from './message-queue.ts';
 import { QueueTotals } from '../checkpoint/queue-totals.ts';
 
 /**

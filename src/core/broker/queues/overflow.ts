@@ -2,7 +2,7 @@
 import type { Message } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DropReason } from './drops.ts';
-import type { MessageQueue } from './queue.ts';
+import type { MessageQueue } from './message-queue.ts';
 
 type Size = Pick<MessageQueue, 'length' | 'bytes' | 'onFull'>;
 

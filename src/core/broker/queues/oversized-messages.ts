@@ -6,12 +6,12 @@ import type { Delivery, QueuedMessage } from '../operations/delivery.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { AvailableMessage } from './dispatch-queue.ts';
+import type { DispatchedQueue } from './dispatched-queue.ts';
 import type { DropContext, Settlements } from './settlements.ts';
 import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 
 export type OversizedDeps = Readonly<{
-  /** `memberCount` includes the members that are not connected. */
-  group: Readonly<{ memberCount: number }>;
+  group: DispatchedQueue;
   attached: ReadonlyMap<GroupMember, Consumer>;
   deliveryFor: (member: GroupMember, queued: QueuedMessage) => Delivery;
   settlements: Settlements;
@@ -49,7 +49,7 @@ export class OversizedMessages {
     if (others.length >= source.limits.oversized || !cursor.setAside(queued)) return false;
     // The copy of a private reply fits no member of an MQTT group, and must not hold up the others.
     const isPrivate = !source.isScheduled && temporaryNameIn(queued.message.address) !== null;
-    let mayFit = group.memberCount > attached.size && !isPrivate;
+    let mayFit = group.expectsMembers && !isPrivate;
     for (const [member, consumer] of attached) mayFit ||= consumer.fits(deliveryFor(member, queued));
     if (mayFit) this.#setAside = [...others, available];
     else if (source.markLeaving(queued.number)) {

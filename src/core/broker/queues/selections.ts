@@ -2,12 +2,11 @@
 import type { SelectorFields } from '../../selector/index.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { CursorReader, SearchBudget } from './cursor.ts';
-import type { DispatchQueue } from './dispatch-queue.ts';
+import type { DispatchedQueue } from './dispatched-queue.ts';
 import { IdleSelections } from './idle-selections.ts';
-import type { QueuePolicy } from './queue-policy.ts';
 import { Selection } from './selection.ts';
 import type { SuspendedSearches } from './suspended-searches.ts';
-import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
+import type { GroupMember } from './unacked-deliveries.ts';
 
 /**
  * Number of messages that may be skipped before other work has its turn: by all selectors and browsers of the server
@@ -17,15 +16,6 @@ export const SKIPS_MAX = { shared: 4_000, plain: 1_000 } as const;
 
 /** A shorter queue is quickly searched again. */
 const SUSPENDED_FROM = 32;
-
-type Source = DispatchQueue<UnackedDelivery>;
-
-/** Only the durable queue of a declared queue has selectors and browsers. */
-export type SelectingGroup = Readonly<{
-  durable: Readonly<{ source: Source }> | null;
-  local: Source;
-  policy: QueuePolicy;
-}>;
 
 export type SelectionContext = Readonly<{
   /** For the cursors of all selectors and browsers. */
@@ -42,12 +32,12 @@ const keyOf = (consumer: Consumer): Key =>
 export class Selections {
   /** The members without a selector. It stays when it has none. */
   readonly plain = new Selection({}, { skipsLeft: SKIPS_MAX.plain });
-  readonly #group: SelectingGroup;
+  readonly #group: DispatchedQueue;
   readonly #context: SelectionContext;
   /** The other selections with members; null while there are none. */
   #others: OtherSelections | null = null;
 
-  constructor(group: SelectingGroup, context: SelectionContext) {
+  constructor(group: DispatchedQueue, context: SelectionContext) {
     this.#group = group;
     this.#context = context;
   }
@@ -90,7 +80,7 @@ export class Selections {
     others.idle.remove(selection);
     if (others.byKey.size === 0) this.#others = null;
     const { suspendedSearches } = this.#context;
-    const isShort = (this.#group.durable?.source.queue.length ?? 0) < SUSPENDED_FROM;
+    const isShort = (this.#group.stored?.queue.length ?? 0) < SUSPENDED_FROM;
     if (isShort) suspendedSearches.endAll(this);
     // The index of the queue finds IDs without a search.
     if (isShort || selection.isBrowser || selection.selector?.ids !== undefined) this.#forget(selection);
@@ -131,7 +121,7 @@ export class Selections {
       const hasWork = selection.candidates.size > 0 || selection === this.plain;
       const hasDispatched = hasWork && dispatch(selection);
       round.delete(selection);
-      if (!hasWork || (!hasDispatched && idle.admit(selection, this.#group.durable?.source)))
+      if (!hasWork || (!hasDispatched && idle.admit(selection, this.#group.stored ?? undefined)))
         active.delete(selection);
       else if ((hasDispatched || selection.budget.skipsLeft < skipsLeft) && active.delete(selection))
         active.add(selection);
@@ -167,7 +157,7 @@ export class Selections {
   }
 
   #forget(selection: Selection): void {
-    (this.#group.durable?.source ?? this.#group.local).forget(selection);
+    this.#group.source.forget(selection);
   }
 }
 

@@ -2,14 +2,12 @@
  * Settles the messages that a dispatcher has given out, or that no member will get: removes them, requeues them or makes
  * them dead letters. Changes to the durable queue are collected as operations. Only the active server does this.
  */
-import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { ClientDrops } from './client-drops.ts';
-import type { DispatchQueue } from './dispatch-queue.ts';
+import type { DispatchedQueue, Source } from './dispatched-queue.ts';
 import type { DropCounter } from './drops.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
-import type { QueuePolicy } from './queue-policy.ts';
 import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
 import type {
   Fault,
@@ -18,8 +16,6 @@ import type {
   RequeuedDelivery,
   UnackedDelivery,
 } from './unacked-deliveries.ts';
-
-type Source = DispatchQueue<UnackedDelivery>;
 
 /** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
 const LOCAL_FAILURES_MAX = 20;
@@ -34,14 +30,6 @@ const REFUSED = { immediate: 3, delayMs: 2_000 } as const;
 const EXTRA_ATTEMPTS: Readonly<Record<LostConsumer, number>> = { only: 0, first: 1, later: 5 };
 const EXTRA_DELAY_MS = 2_000;
 
-export interface SettledGroup {
-  /** The queue that both servers have; null if there is none at the moment. */
-  readonly durable: Readonly<{ opId: OpId; source: Source }> | null;
-  /** Null if this is a shared subscription. */
-  readonly declared: DeclaredQueue | null;
-  readonly policy: QueuePolicy;
-}
-
 export interface DropContext {
   /** See `GroupDispatch`. */
   isCommitAwaited: boolean;
@@ -53,7 +41,7 @@ export interface DropContext {
 }
 
 export class Settlements {
-  readonly #group: SettledGroup;
+  readonly #group: DispatchedQueue;
   readonly #context: DropContext;
   /** Numbers in the durable queue to settle with the next proposal. */
   #settled: number[] = [];
@@ -61,7 +49,7 @@ export class Settlements {
   #returning: RequeuedDelivery[] = [];
   readonly #failures = new FailureReports();
 
-  constructor(group: SettledGroup, context: DropContext) {
+  constructor(group: DispatchedQueue, context: DropContext) {
     this.#group = group;
     this.#context = context;
   }
@@ -77,12 +65,12 @@ export class Settlements {
   }
 
   get isDeadLetterQueue(): boolean {
-    return this.#group.durable?.source.hasDeadLetters === true;
+    return this.#group.stored?.hasDeadLetters === true;
   }
 
   /** Removes a message that a member has, or that is marked as leaving. */
   remove(source: Source, number: number, isAwaited = true): void {
-    if (source !== this.#group.durable?.source) return void source.remove(number);
+    if (source !== this.#group.stored) return void source.remove(number);
     this.#settled.push(number);
     this.#context.isCommitAwaited ||= isAwaited;
   }
@@ -163,7 +151,7 @@ export class Settlements {
   }
 
   #requeueStored(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
-    const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.durable?.source) : [];
+    const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.stored ?? undefined) : [];
     const last = failed.filter(
       (unacked) =>
         !this.#grantExtraAttempt(unacked, which) &&
@@ -215,7 +203,7 @@ export class Settlements {
   }
 
   #isDeclared({ source }: UnackedDelivery): boolean {
-    return this.#group.declared !== null && source === this.#group.durable?.source;
+    return this.#group.declared !== null && source === this.#group.stored;
   }
 
   #annotate(unacked: UnackedDelivery, annotations: Uint8Array | undefined): void {

@@ -6,17 +6,26 @@
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { TransientDelivery } from '../operations/delivery.ts';
 import type { OpId } from '../operations/message.ts';
-import { NEVER_EXPIRES } from '../operations/op.ts';
+import { NEVER_EXPIRES, type Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Subscription } from '../operations/subscription.ts';
+import type { Backlog } from '../queues/backlog.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
-import type { MessageQueue } from '../queues/queue.ts';
+import type { MessageQueue } from '../queues/message-queue.ts';
 import type { MemberDeliveries, GroupMember } from '../queues/unacked-deliveries.ts';
 import { RetainedReplays } from '../retained/retained-replays.ts';
 import { Qos2State } from './qos2-state.ts';
 import type { SessionSettings } from './stored-session.ts';
 
-export class Session implements GroupMember {
+/**
+ * The queue that the active server reads for a forward. Its link changes it with the operations of a session, such as `settle` and
+ * `assign`, under `clientId`.
+ */
+export type ForwardQueue = Backlog &
+  Omit<GroupMember, 'isAttached'> &
+  Pick<Session, 'qos2' | 'unsentFrom' | 'isAttached'>;
+
+export class Session implements GroupMember, Backlog {
   readonly clientId: string;
   /** The ID of the operation that started the session; null if it is not durable. */
   readonly opId: OpId | null;
@@ -72,6 +81,22 @@ export class Session implements GroupMember {
     this.queue = queue;
   }
 
+  get kind(): 'session' | 'forward' {
+    return this.declared === null ? 'session' : 'forward';
+  }
+
+  get name(): string {
+    return this.declared?.name ?? this.clientId;
+  }
+
+  get messages(): MessageQueue {
+    return this.queue;
+  }
+
+  get hasConsumer(): boolean {
+    return this.consumer !== null;
+  }
+
   get isDurable(): boolean {
     return this.opId !== null;
   }
@@ -89,6 +114,20 @@ export class Session implements GroupMember {
   get isReceiver(): boolean {
     const held = this.queue.length + this.pendingQos0.length + this.#transient.length;
     return this.subscriptions.size > 0 || this.groupDeliveries !== null || held > 0;
+  }
+
+  isKept(number: number): boolean {
+    return this.declared === null && number < this.qos2.assignedThrough;
+  }
+
+  removalOf(numbers: readonly number[]): readonly Op[] {
+    const { clientId, qos2 } = this;
+    // The other side may have some of them with QoS 2. Their packet identifiers must still be released.
+    const isPerhapsSent = (number: number): boolean => number < qos2.assignedThrough;
+    return [
+      { type: 'settle', clientId, numbers: numbers.filter(isPerhapsSent) },
+      { type: 'drop', clientId, numbers: numbers.filter((number) => !isPerhapsSent(number)) },
+    ];
   }
 
   sendTransient(transient: TransientDelivery): void {

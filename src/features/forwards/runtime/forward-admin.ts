@@ -83,7 +83,7 @@ export class ForwardAdmin {
       reserve: (number) =>
         backlog.settings.readers === 'server' ||
         sources.get(name)?.holds(number) === true ||
-        broker.groupDispatch.withdraw(backlog.name, number),
+        broker.queue(backlog.name)?.withdraw(number) === true,
       release: () => {
         if (!skips.delete(held) || skips.size > 0 || skipping.get(name) !== skips) return;
         skipping.delete(name);

@@ -2,7 +2,7 @@
  * The link of one forward to its destination. It sends queued messages, and settles those that the other system has.
  */
 import type { Clock, Random } from '../../../base/index.ts';
-import type { Message, MessageQueue, Op, OpOutcome, Session } from '../../../core/broker/index.ts';
+import type { Message, MessageQueue, Op, OpOutcome, ForwardQueue } from '../../../core/broker/index.ts';
 import type { ForwardPosition, ForwardFailure } from '../core/index.ts';
 import type { ForwardTarget } from '../ports.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
@@ -19,17 +19,17 @@ export interface ForwardLink {
 }
 
 /** The messages to send, in their order. Both servers have the same numbers. A message can leave at any time. */
-type ForwardQueue = Pick<
+type MessagesToSend = Pick<
   MessageQueue,
   'from' | 'get' | 'since' | 'next' | 'length' | 'skip' | 'mayDeliver' | 'damagedFrom'
 >;
 
 export type ForwardReader = Pick<
-  Session,
+  ForwardQueue,
   'clientId' | 'qos2' | 'unsentFrom' | 'isDurable' | 'groupDeliveries'
 > &
   Readonly<{
-    queue: ForwardQueue;
+    queue: MessagesToSend;
     /** Counts the messages that have arrived in the queue of `from`. Absent if the forward reads topics. */
     arrivals?: () => number;
   }>;

@@ -243,7 +243,7 @@ export class ForwardManager implements BrokerPlugin {
       const source = this.sources.get(name);
       // A forward that was renamed must give its messages back first, so that they keep their order.
       if (reader === null || finishing.some((one) => forwardedQueue(one.forward) === source?.queue)) continue;
-      const unused = source === null ? [...leadingReferences(reader.queue)] : [];
+      const unused = source === null ? [...leadingReferences(reader.messages)] : [];
       if (unused.length > 0) removeMessages(this.context.propose, reader, unused, null);
       this.running.set(name, new Forwarder(this.#forwarderDeps(name, forward), reader, previous));
       this.context.addReader(reader, () => {

@@ -3,7 +3,7 @@
  * drops messages that have waited too long. An error in a link stops only this forward.
  */
 import { errorText, type Cancel, type Clock, type Log, type Random } from '../../../base/index.ts';
-import { isOverdue, type QueuedMessage, type Session } from '../../../core/broker/index.ts';
+import { isOverdue, type QueuedMessage, type ForwardQueue } from '../../../core/broker/index.ts';
 import {
   CLOUD_LIMITS,
   dropsExpired,
@@ -60,7 +60,7 @@ export type ForwarderDeps = Readonly<{
 
 export class Forwarder {
   readonly #deps: ForwarderDeps;
-  readonly reader: Session;
+  readonly reader: ForwardQueue;
   readonly health: ForwardHealth;
   readonly inFlightMax: number;
   readonly #messages: LinkMessages;
@@ -93,7 +93,7 @@ export class Forwarder {
   fetched = 0;
 
   /** `previous`: the one that has run this forward with its earlier settings, and has stopped. */
-  constructor(deps: ForwarderDeps, reader: Session, previous?: Forwarder) {
+  constructor(deps: ForwarderDeps, reader: ForwardQueue, previous?: Forwarder) {
     const { target, log, now, clock } = deps;
     this.#deps = deps;
     this.reader = reader;
@@ -101,7 +101,7 @@ export class Forwarder {
     this.inFlightMax = inFlightMaxOf(forward);
     this.#messages = linkMessages(deps, reader, deps.source);
     const { queue } = this.#messages.reader;
-    this.health = new ForwardHealth({ name, queue: reader.queue, log, now });
+    this.health = new ForwardHealth({ name, queue: reader.messages, log, now });
     // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
     const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
     this.#retries = new MessageRetryPolicy({
@@ -155,7 +155,7 @@ export class Forwarder {
   /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
   get sweptQueue(): SweptQueue | null {
     if (!dropsExpired(this.forward) || this.health.isRunning || this.#finished !== null) return null;
-    const { queue, qos2, unsentFrom } = this.reader;
+    const { messages: queue, qos2, unsentFrom } = this.reader;
     // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
     const from = Math.min(unsentFrom, qos2.assignedThrough);
     return {
@@ -276,7 +276,7 @@ export class Forwarder {
       marks: new ForwardMarks({
         ...this.#deps,
         ...{ reader, positionOf },
-        own: this.reader.queue,
+        own: this.reader.messages,
         readsQueue: this.#deps.source !== null,
         propose: (op, done) => link.propose(op, done),
         onConfirmed: (count) => (this.sent += count),

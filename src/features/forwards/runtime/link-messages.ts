@@ -1,5 +1,5 @@
 /** How a link reads and settles its messages, whether they come from topics or from a queue. */
-import type { Session } from '../../../core/broker/index.ts';
+import type { ForwardQueue } from '../../../core/broker/index.ts';
 import { dropMessages, type DropMessagesDeps } from '../../../runtime/queues/index.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardLinkDeps } from './forward-link.ts';
@@ -16,7 +16,7 @@ type Deps = Pick<DropMessagesDeps, 'broker'> &
   Readonly<{ target: Readonly<{ name: string }> }>;
 
 /** `own`: reads the forward's own queue. `source`: null if the forward reads topics. */
-export function linkMessages(deps: Deps, own: Session, source: QueueSource | null): LinkMessages {
+export function linkMessages(deps: Deps, own: ForwardQueue, source: QueueSource | null): LinkMessages {
   const { positionOf, propose, proposeLater, now } = deps;
   const name = forwardQueueName(deps.target.name);
   const ofTopics: LinkMessages = {
@@ -24,7 +24,7 @@ export function linkMessages(deps: Deps, own: Session, source: QueueSource | nul
     reader: resolvingReader(
       own,
       (queued) => queued,
-      () => own.queue.next,
+      () => own.messages.next,
     ),
     onRefused: (numbers, why) => {
       if (numbers.length > 0) propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);

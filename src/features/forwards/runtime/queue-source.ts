@@ -18,7 +18,7 @@ import {
   type OpOutcome,
   type QueueConsumer,
   type QueuedMessage,
-  type Session,
+  type ForwardQueue,
   type UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -40,7 +40,7 @@ export type QueueSourceDeps = Readonly<{
   name: string;
   queue: string;
   /** Reads the forward's own queue. */
-  own: Session;
+  own: ForwardQueue;
   client: NonNullable<ConsumerOptions['client']>;
   demand: () => Demand;
 }>;
@@ -98,7 +98,7 @@ export class QueueSource {
     this.refill();
     this.#discard(
       [...this.#held].flatMap(([number, held]) =>
-        held?.isQueued === true && own.queue.get(number) !== null ? [] : number,
+        held?.isQueued === true && own.messages.get(number) !== null ? [] : number,
       ),
     );
   }
@@ -108,8 +108,8 @@ export class QueueSource {
     this.#offerSoon();
     if (this.#consumer === null || this.#isPaused) return;
     this.#hasOwnMessages = false;
-    for (const queued of this.#deps.own.queue.since(this.#unreadFrom)) {
-      this.#hasOwnMessages = !this.#deps.own.queue.mayDeliver(queued) || !isReference(queued.message);
+    for (const queued of this.#deps.own.messages.since(this.#unreadFrom)) {
+      this.#hasOwnMessages = !this.#deps.own.messages.mayDeliver(queued) || !isReference(queued.message);
       if (this.#hasOwnMessages) break;
       this.#heldFor(queued);
       this.#unreadFrom = queued.number + 1;
@@ -136,7 +136,7 @@ export class QueueSource {
 
   /** True if the forward has this message of the queue, and has not settled it. */
   holds(number: number): boolean {
-    const unacked = this.#deps.context.broker.groups.queue(this.queue)?.durable?.source.unackedOf(number);
+    const unacked = this.#deps.context.broker.queue(this.queue)?.deliveryOf(number);
     return unacked?.stage === 'lent' && unacked.member.consumer?.client === this.#deps.client;
   }
 
@@ -252,7 +252,7 @@ export class QueueSource {
     const references: number[] = [];
     const others: number[] = [];
     for (const number of numbers) {
-      const queued = own.queue.get(number);
+      const queued = own.messages.get(number);
       (queued === null || isReference(queued.message) ? references : others).push(number);
     }
     if (references.length > 0)

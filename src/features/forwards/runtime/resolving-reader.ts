@@ -1,14 +1,14 @@
 /** Shows a forward's own queue to its links, with each reference replaced by its message. It ends before a damaged one. */
-import { readMessage, type QueuedMessage, type Session } from '../../../core/broker/index.ts';
+import { readMessage, type QueuedMessage, type ForwardQueue } from '../../../core/broker/index.ts';
 import type { ForwardReader } from './forward-link.ts';
 
 /** `resolve`: returns null for a reference to leave out. */
 export function resolvingReader(
-  own: Session,
+  own: ForwardQueue,
   resolve: (queued: QueuedMessage) => QueuedMessage | null,
   arrivals: () => number,
 ): ForwardReader {
-  const { queue, clientId, qos2 } = own;
+  const { messages: queue, clientId, qos2 } = own;
   const from = (number: number): QueuedMessage | null => {
     for (let queued = queue.from(number); queued !== null; queued = queue.from(queued.number + 1)) {
       if (!queue.mayDeliver(queued)) break;

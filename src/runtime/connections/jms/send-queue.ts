@@ -302,8 +302,7 @@ export class SendQueue implements Waiter {
       const full = rejection?.why === 'full' ? context.spaceGate.whyFull({ sender, sends: copies }) : null;
       if (full !== null) return this.#waitOrRefuse(full);
       for (const send of copies) {
-        const { sessions, groups } = broker.recipientsOf(send.content.address);
-        turnsOf(clock).count(sessions.length + groups.length);
+        turnsOf(clock).count(broker.recipientCount(send.content.address));
         sends.push(send);
       }
       bytes += size;

@@ -125,7 +125,7 @@ export class Consumer extends JmsConsumer {
     const isLazy = isBrowser || info.optimizesAcks || host.isBridge || destination.kind === 'topic';
     const limited = isLazy ? null : node.handle;
     this.#prefetchMax =
-      (limited && host.client.context.broker.groups.queue(limited.name)?.policy.prefetchMax) || Infinity;
+      (limited && host.client.context.broker.queue(limited.name)?.policy.prefetchMax) || Infinity;
     // After a failover, the client may need all messages of its open transaction before it commits.
     const name = isBrowser || host.replay.mayGoOn ? undefined : node.handle?.name;
     const queue = name === undefined ? null : host.client.context.broker.queues.get(name);

@@ -205,9 +205,7 @@ export class MessageChange {
     const action = this.#action;
     if (action.type === 'setAside') return action.reserve(number);
     if (action.type === 'copy') return true;
-    const { groups, groupDispatch } = this.#host.context.broker;
-    if ('includesHeld' in action)
-      return groups.queue(this.search.name)?.durable?.source.isLocked(number) !== true;
-    return groupDispatch.withdraw(this.search.name, number);
+    const queue = this.#host.context.broker.queue(this.search.name);
+    return 'includesHeld' in action ? queue?.isKept(number) !== true : queue?.withdraw(number) === true;
   }
 }

@@ -1,5 +1,5 @@
 /** Each kind of thing that holds messages for a reader who is away: how it begins, and how its messages come back. */
-import { deadLetterQueueOf, queueAddress, type Broker, type Subscriber } from '../../../core/broker/index.ts';
+import { deadLetterQueueOf, queueAddress, type Broker, type Backlog } from '../../../core/broker/index.ts';
 import { forwardQueueName } from '../../../features/forwards/runtime/index.ts';
 import type { ShapeClient } from '../shapes/shape-clients.ts';
 import type { ShapeRun } from '../shapes/shape-run.ts';
@@ -10,7 +10,7 @@ const SHARED = { group: 'g', filter: 'shared' };
 
 type Holder = Readonly<{
   topic: string;
-  ownerIn: (broker: Broker) => Subscriber | null;
+  ownerIn: (broker: Broker) => Backlog | null;
   /** Connects its reader. Absent if that never comes back. */
   read?: (run: ShapeRun) => ShapeClient;
   /** Follows each burst of messages. */
@@ -25,22 +25,23 @@ export const HOLDERS = {
   },
   'shared subscription': {
     topic: SHARED.filter,
-    ownerIn: ({ groups }) => groups.named(SHARED),
+    ownerIn: (broker) => broker.sharedSubscription(SHARED)?.queue ?? null,
     read: (run) => run.mqtt('member').subscribe(`$share/${SHARED.group}/${SHARED.filter}`),
   },
   'durable subscription': {
     topic: 'prices',
-    ownerIn: ({ groups }) => groups.queue('subscription#billing#prices'),
+    ownerIn: (broker) => broker.queue('subscription#billing#prices'),
     read: (run) => run.amqp('billing').consume('topic://prices', 'prices'),
   },
   forward: {
     topic: FORWARD.topic,
     ownerIn: (broker) =>
-      [...broker.holders()].find(({ declared }) => declared?.name === forwardQueueName(FORWARD.name)) ?? null,
+      [...broker.backlogs()].find(({ declared }) => declared?.name === forwardQueueName(FORWARD.name)) ??
+      null,
   },
   'dead letters': {
     topic: queueAddress(QUEUE),
-    ownerIn: ({ groups }) => groups.queue(deadLetterQueueOf(QUEUE)),
+    ownerIn: (broker) => broker.queue(deadLetterQueueOf(QUEUE)),
     read: (run) => run.amqp('clerk').consume(deadLetterQueueOf(QUEUE)),
     async work(run) {
       const worker = Object.assign(run.amqp('worker'), { isAcknowledging: false }).consume(QUEUE);

@@ -1,5 +1,5 @@
 /** Planted bugs for the runs with absent readers. */
-import { holderOf, type Op } from '../../../core/broker/index.ts';
+import type { Op } from '../../../core/broker/index.ts';
 import { dropOldestMessages } from '../../../runtime/queues/index.ts';
 import type { Plant } from '../pair/plant.ts';
 import { HOLDERS, type HolderKind } from './holders.ts';
@@ -11,8 +11,7 @@ export const dropsFrom = (kind: HolderKind): Plant => ({
     let hasDropped = false;
     connections.applied = () => {
       const owner = hasDropped || !connections.isOpen ? null : HOLDERS[kind].ownerIn(broker);
-      const holder = owner && holderOf(owner);
-      if (owner !== null && holder !== null && broker.space.isFull(holder))
+      if (owner !== null && owner.isDurable && broker.space.isFull(owner))
         hasDropped = dropOldestMessages(
           { broker, propose: (op, done) => pipeline.propose(op, done) },
           { owner, reason: 'full' },

@@ -3,7 +3,6 @@
  * go on until each holder refuses them. Meanwhile servers crash or stay away. Source: docs/internals/guarantees.md.
  */
 import { required, SERVERS } from '../../../base/index.ts';
-import { holderOf } from '../../../core/broker/index.ts';
 import { forwardsOption, type Forward } from '../../../features/forwards/options.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import { NO_FORWARDING } from '../pair/no-forwarding.ts';
@@ -155,7 +154,7 @@ class BacklogRun extends ShapeRun {
   #checkHolders(): void {
     for (const [kind, { ownerIn }] of holderEntries) {
       const owner = ownerIn(this.active.broker);
-      const queued = (owner && holderOf(owner))?.queue.since(0) ?? [];
+      const queued = owner?.messages.since(0) ?? [];
       const texts = Array.from(queued, ({ message }) =>
         Buffer.from(message.payload).toString('latin1', 0, 20),
       );
@@ -178,7 +177,10 @@ class BacklogRun extends ShapeRun {
     for (const [kind, { read, ownerIn }] of holderEntries) {
       const [reader, owner] = [read?.(this), ownerIn(this.active.broker)];
       if (reader === undefined || owner === null) continue;
-      await this.until(`${kind}: the reader gets everything`, () => holderOf(owner)?.queue.length === 0);
+      await this.until(
+        `${kind}: the reader gets everything`,
+        () => owner.isDurable && owner.messages.length === 0,
+      );
       this.#checkAll(kind, reader.received);
       if (!(await this.#publish(kind, 1)))
         throw new ShapeViolation(OTHERS_FLOW, `${kind}: it still refuses messages`);

@@ -2,7 +2,7 @@
  * Checks that an available message and a consumer with credit meet. It does not ask the dispatcher what it would deliver:
  * it compares the stage of each message with the credit and the selector of each consumer.
  */
-import { isSelected, readMessage, type Group, type GroupMember } from '../../../core/broker/index.ts';
+import { isSelected, readMessage, type Queue, type GroupMember } from '../../../core/broker/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { MIXED_QUEUE } from '../jms/consumer-mix.ts';
 import type { Checker, CheckerView } from './checker.ts';
@@ -19,12 +19,12 @@ export function consumersServed({ pair }: CheckerView): Checker {
   return {
     guarantee: 'an available message goes to a consumer that has credit',
     onCommit: (server, { seq }) => {
-      const group = server.connections.isDraining ? null : server.broker.groups.queue(MIXED_QUEUE);
+      const queue = server.connections.isDraining ? null : server.broker.queue(MIXED_QUEUE);
       const [previous, now] = [waitingAt.get(server), pair.clock.now()];
       const waiting =
-        previous && group !== null && isDue(group, previous.member, previous.number)
+        previous && queue !== null && isDue(queue, previous.member, previous.number)
           ? previous
-          : group && firstDue(group, { since: now, lastSeq: server.replication.replica.lastSeq });
+          : queue && firstDue(queue, { since: now, lastSeq: server.replication.replica.lastSeq });
       waitingAt.set(server, waiting);
       if (waiting === null || seq <= waiting.lastSeq) return null;
       if ((waiting.commits += 1) < WAIT_MAX.commits || now - waiting.since < WAIT_MAX.ms) return null;
@@ -33,28 +33,26 @@ export function consumersServed({ pair }: CheckerView): Checker {
   };
 }
 
-function firstDue(group: Group, start: Start): Waiting | null {
-  for (const { number } of group.durable?.queue.since(0) ?? [])
-    for (const [member] of group.members)
-      if (isDue(group, member, number)) return { ...start, member, number, commits: 0 };
+function firstDue(queue: Queue, start: Start): Waiting | null {
+  for (const { number } of queue.messages.since(0))
+    for (const [member] of queue.members)
+      if (isDue(queue, member, number)) return { ...start, member, number, commits: 0 };
   return null;
 }
 
-function isDue(group: Group, member: GroupMember, number: number): boolean {
-  const [{ durable, declared }, { consumer, groupDeliveries }] = [group, member];
-  if (durable === null || declared?.terms?.isPaused === true || durable.queue.damagedFrom < Infinity)
-    return false;
-  const { queue, source } = durable;
+function isDue(queue: Queue, member: GroupMember, number: number): boolean {
+  const [{ messages, source, declared }, { consumer, groupDeliveries }] = [queue, member];
+  if (declared?.terms?.isPaused === true || messages.damagedFrom < Infinity) return false;
   if (
-    !group.has(member) ||
+    !queue.members.has(member) ||
     consumer === null ||
     consumer.isBrowser === true ||
-    !group.dispatcher.hasCapacity(member)
+    !queue.dispatcher.hasCapacity(member)
   )
     return false;
   // After failures, a consumer may have to settle what it has, or wait for a redelivery.
   if (source.waiting !== null || (source.failures > 0 && groupDeliveries?.unsettled !== 0)) return false;
-  const message = source.stageOf(number) === 'available' ? readMessage(queue.get(number)) : null;
+  const message = source.stageOf(number) === 'available' ? readMessage(messages.get(number)) : null;
   // One that can expire does so long before the limit.
   if (message === null || message.expiresAt !== null) return false;
   return !consumer.selector || isSelected(consumer.selector, message);

@@ -75,7 +75,7 @@ export const browserFreezesQueue = (): Plant => ({
   opened: ({ broker }) => {
     const ofQueue = broker.consumers.ofQueue.bind(broker.consumers);
     broker.consumers.ofQueue = (name, selector, options) => {
-      const dispatcher = broker.groups.queue(name)?.dispatcher;
+      const dispatcher = broker.queue(name)?.dispatcher;
       if (options.mode === 'browse' && dispatcher?.storeDirect() === true) dispatcher.dispatch = () => false;
       return ofQueue(name, selector, options);
     };

@@ -26,7 +26,7 @@ export const XA_BUGS = {
       connections.onClaimed = (at) => {
         for (const branch of broker.branches.unresolved())
           for (const { queue, numbers } of branch.stage === 'prepared' ? branch.settles : [])
-            broker.groups.at(queue)?.applyUnlock(numbers);
+            broker.queueAt(queue)?.applyUnlock(numbers);
         onClaimed(at);
       };
     }),

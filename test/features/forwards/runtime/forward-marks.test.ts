@@ -1,7 +1,7 @@
 /** Which messages a forward settles when a database or another pair returns its mark. */
 import { expect, test } from 'vitest';
 import { Message, NO_PROPERTIES } from '../../../../src/core/broker/index.ts';
-import { MemoryQueue } from '../../../../src/core/broker/queues/queue.ts';
+import { MemoryQueue } from '../../../../src/core/broker/queues/message-queue.ts';
 import { ForwardMarks } from '../../../../src/features/forwards/runtime/forward-marks.ts';
 
 const CONTENT = {

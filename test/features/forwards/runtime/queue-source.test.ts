@@ -81,7 +81,7 @@ async function site(options: MemoryPairDeps['forwards'][string] = {}) {
     reasons: () => messages('DLQ.ORDERS').map(({ content }) => fromDeadLetter(content).letter?.why),
     status: () => pair.admin.list()[0],
     stall: () => {
-      const [group, { connections }] = [broker().groups.queue('ORDERS'), pair.serving];
+      const [group, { connections }] = [broker().queue('ORDERS'), pair.serving];
       return group && flowOf(group, [], { connections, broker: broker() }, connections.now())?.stall;
     },
     /** Another consumer, which takes up to this many messages and keeps them. */

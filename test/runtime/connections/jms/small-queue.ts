@@ -26,7 +26,7 @@ export const collecting = (name: string, from: string, deadLetterQueue?: string)
   }) as const;
 
 export const stallOf = ({ server: { broker, connections } }: AmqpPair, name: string) =>
-  flowOf(required(broker.groups.queue(name), name), [], { connections, broker }, connections.now())?.stall;
+  flowOf(required(broker.queue(name), name), [], { connections, broker }, connections.now())?.stall;
 
 export const deadLetterReasons = (pair: AmqpPair, name: string): unknown[] =>
   Array.from(

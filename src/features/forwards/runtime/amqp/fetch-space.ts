@@ -11,7 +11,7 @@ import type { ForwardLinkDeps } from '../forward-link.ts';
 /** A size counts for at least this many messages. */
 const RECENT = 1_000;
 
-type Queues = Pick<Broker, 'queues' | 'groups' | 'space'>;
+type Queues = Pick<Broker, 'queues' | 'queue' | 'space'>;
 
 export class FetchSpace {
   readonly #broker: Queues;
@@ -77,8 +77,8 @@ export class FetchSpace {
   #fitting(name: string, size: number): number {
     const found = this.#broker.queues.get(name);
     if (found === null) return Infinity;
-    const group = this.#broker.groups.queue(name);
-    if (group !== null && this.#broker.space.isBlocked(group)) return 0;
+    const target = this.#broker.queue(name);
+    if (target !== null && this.#broker.space.isBlocked(target)) return 0;
     const [{ queue }, { bounds }] = [found, found.settings];
     const bySize = Math.floor((bounds.bytes - queue.bytes) / Math.min(Math.max(size, 1), bounds.bytes));
     return Math.min(bounds.messages - queue.length, bySize);

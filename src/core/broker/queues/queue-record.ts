@@ -1,8 +1,6 @@
 /**
- * The replicated part of a group: its queue and the queue's bounds. Both servers keep it while a durable session is a
- * member with QoS 1 or 2, and then until its last messages have been dispatched. A declared queue stays until it is
- * removed. The members follow from the sessions' subscriptions, and so does whether the group is retired. Source:
- * PROTOCOL.md §1 (state).
+ * What both servers store about a `Queue` besides its messages: its declaration or the bounds of its shared subscription, and
+ * the failures, priorities and delivery bounds of its messages. Source: PROTOCOL.md §1 (state).
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
@@ -11,17 +9,17 @@ import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { QueuedQos } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
-import { DeliveryBounds, type DeliveryTracking } from '../queues/delivery-bounds.ts';
-import type { DurableQueue } from '../queues/durable-queue.ts';
-import { DispatchQueue, type StoredFailures } from '../queues/dispatch-queue.ts';
-import { FailureCounts } from '../queues/failure-counts.ts';
-import { IdIndex, type IdIndexes } from '../queues/id-index.ts';
-import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import { DeliveryBounds, type DeliveryTracking } from './delivery-bounds.ts';
+import type { DurableQueue } from './durable-queue.ts';
+import { DispatchQueue, type StoredFailures } from './dispatch-queue.ts';
+import { FailureCounts } from './failure-counts.ts';
+import { IdIndex, type IdIndexes } from './id-index.ts';
+import type { UnackedDelivery } from './unacked-deliveries.ts';
 
 /** Flag: a full queue refuses messages. */
 const REFUSES = 1;
 
-export class DurableGroup implements StoredFailures {
+export class QueueRecord implements StoredFailures {
   readonly queue: DurableQueue;
   readonly source: DispatchQueue<UnackedDelivery>;
   /** The failures that `requeue` has counted. Those of `fail` are stored with the declared queue. */
