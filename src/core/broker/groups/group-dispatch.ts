@@ -5,7 +5,7 @@
 import type { Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { DeliveryTracking } from '../queues/delivery-bounds.ts';
-import type { Dispatcher } from '../queues/dispatcher.ts';
+import type { ScheduledDispatcher } from '../queues/dispatcher-context.ts';
 import { IdIndexes } from '../queues/id-index.ts';
 import { SHARING_MS } from '../queues/message-groups.ts';
 import { AcknowledgementTimes } from '../queues/queue-counters.ts';
@@ -42,17 +42,17 @@ export class GroupDispatch {
   steps = 0;
   readonly #queues: Queues;
   /** Dispatchers that may have messages to dispatch. */
-  readonly #busy = new Set<Dispatcher>();
+  readonly #busy = new Set<ScheduledDispatcher>();
   /** The rest of a round through them that `dispatch` has not finished. */
-  #round: IterableIterator<Dispatcher> | null = null;
+  #round: IterableIterator<ScheduledDispatcher> | null = null;
   /** Dispatchers that may have operations to propose. */
-  readonly #withOps = new Set<Dispatcher>();
+  readonly #withOps = new Set<ScheduledDispatcher>();
   /** Sessions that may now have capacity for the messages that owners are holding back. */
   readonly #withCapacity = new Set<GroupMember>();
   /** The dispatchers whose cursors must go on searching, with the one that has waited longest first. */
-  readonly #paused = new Set<Dispatcher>();
+  readonly #paused = new Set<ScheduledDispatcher>();
   /** When each dispatcher with delayed messages is due, and the earliest of these times. */
-  readonly #delayed = new Map<Dispatcher, number>();
+  readonly #delayed = new Map<ScheduledDispatcher, number>();
   #dueAt = Infinity;
   /** See `awaitDrain`. */
   readonly #draining = new Map<GroupMember, () => boolean>();
@@ -99,7 +99,7 @@ export class GroupDispatch {
   }
 
   /** Forgets the dispatcher of a queue that has ended. A server that isn't active would never clear it from these sets. */
-  remove(dispatcher: Dispatcher): void {
+  remove(dispatcher: ScheduledDispatcher): void {
     for (const all of [this.#busy, this.#withOps, this.#delayed, this.#paused]) all.delete(dispatcher);
   }
 
@@ -232,7 +232,7 @@ export class GroupDispatch {
   }
 
   /** Returns true if the dispatcher has yet to look for messages. */
-  isBusy(dispatcher: Dispatcher): boolean {
+  isBusy(dispatcher: ScheduledDispatcher): boolean {
     return this.#busy.has(dispatcher);
   }
 

@@ -1,40 +1,30 @@
 /**
- * Dispatches a group's messages to its members, on the active server, where they are connected. The next available
- * message (see cursor.ts) goes to the next member in turn that has capacity:
- *
- *     QoS 1   the message stays queued as unacked. When the member's connection ends, it is requeued immediately
- *     QoS 2   to a durable session: an operation moves it there, and it stays with that session (MQTT-4.8.2-4, -5)
- *             to another session: it is settled before it is sent, because the session may end at any time and with
- *             it the knowledge that the message was sent
- *     QoS 0   it is settled before it is sent, too
- *
- * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
+ * Dispatches the messages of a queue to its members, on the active server, where they are connected. It decides what happens next,
+ * and its parts do it: see README.md. On the standby no member is connected, so it does nothing there. Source: MQTT 5.0 §4.8.2.
  */
-import { assert, required } from '../../../base/index.ts';
-import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
-import { Message, DEFAULT_PRIORITY } from '../operations/message.ts';
+import { assert } from '../../../base/index.ts';
+import { deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
+import type { Message } from '../operations/message.ts';
 import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
-import { cachedFieldsOf } from '../operations/selector-fields.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
+import { BoundsKeeper } from './bounds-keeper.ts';
 import { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
-import type { CursorReader } from './cursor.ts';
-import type { DeliveryTracking } from './delivery-bounds.ts';
 import { DirectDeliveries, takesDirect } from './direct-deliveries.ts';
 import type { DispatchLimits } from './dispatch-limits.ts';
-import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
-import type { DispatchedQueue } from './dispatched-queue.ts';
-import { LastAttempts } from './last-attempts.ts';
+import type { DispatchedQueue, Source } from './dispatched-queue.ts';
+import type { DispatcherContext, ScheduledDispatcher } from './dispatcher-context.ts';
+import { Handover } from './handover.ts';
 import { LocalMigration } from './local-migration.ts';
+import { MemberTurns } from './member-turns.ts';
 import { OversizedMessages } from './oversized-messages.ts';
-import { PrefetchCounts } from './prefetch-counts.ts';
-import { type AcknowledgementTimes, ConsumerCounters, QueueCounters } from './queue-counters.ts';
+import { ConsumerCounters, QueueCounters } from './queue-counters.ts';
+import { QueueScan } from './queue-scan.ts';
 import type { Selection } from './selection.ts';
-import { type SelectionContext, Selections, SKIPS_MAX } from './selections.ts';
-import { type DropContext, Settlements } from './settlements.ts';
+import { Selections, SKIPS_MAX } from './selections.ts';
+import { Settlements } from './settlements.ts';
 import {
-  type DeliveryOwner,
   type Fault,
   type LostConsumer,
   UnackedDelivery,
@@ -43,48 +33,12 @@ import {
   type GroupMember,
 } from './unacked-deliveries.ts';
 
-/**
- * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
- */
-const EXPIRED_MAX = 1024;
-
-/** Delivery bounds stay for this long after the last consumer, because many programs open one for each message. */
-const BOUNDS_KEPT_MS = 100;
-
-/** A message may have to be read from the store. This many bytes count as a step. */
-const READ_STEP_BYTES = 8 * 1024;
-/** For each message that a cursor skips. */
-const SKIP_STEPS = 0.25;
-
-/** Receives a dispatcher's notifications of new work. */
-export interface DispatcherContext extends DropContext, SelectionContext {
-  /** The member has something new to deliver. */
-  ready(member: GroupMember): void;
-  /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
-  busy(dispatcher: Dispatcher): void;
-  /** The dispatcher may have operations to propose. */
-  hasOps(dispatcher: Dispatcher): void;
-  /** Counts work: see `Broker.work`. */
-  count(steps: number): void;
-  /** Pair time (ms) until which a new member gets a share of the message groups. */
-  sharesUntil: number;
-  readonly tracking: DeliveryTracking;
-  readonly acknowledgementTimes: AcknowledgementTimes;
-  /** A cursor of the dispatcher must go on in a later turn, after `resume`. */
-  paused(dispatcher: Dispatcher): void;
-  /** The dispatcher has a delayed message that is due at this pair time (ms). */
-  delayed(dispatcher: Dispatcher, dueAt: number): void;
-}
-
-/** The member whose turn it is, and what it gets. */
-type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
-
 const takesTransient = (consumer: Consumer): boolean =>
   consumer.takesTransient?.() ?? consumer.hasCapacity(0);
 
-export class Dispatcher implements DeliveryOwner {
+export class Dispatcher implements ScheduledDispatcher {
   readonly counters = new QueueCounters();
-  readonly #group: DispatchedQueue;
+  readonly #queue: DispatchedQueue;
   readonly #context: DispatcherContext;
   readonly #members: ConnectedMembers;
   /** Those that have connected soon after a takeover, and have had no capacity yet. */
@@ -92,38 +46,57 @@ export class Dispatcher implements DeliveryOwner {
   readonly #selections: Selections;
   readonly #settlements: Settlements;
   readonly #oversized: OversizedMessages;
-  /** Null until the queue has had a suspect. */
-  #lastAttempts: LastAttempts | null = null;
+  readonly #turns: MemberTurns;
+  readonly #handover: Handover;
+  readonly #bounds: BoundsKeeper;
+  readonly #scan: QueueScan;
   /** Null until a message was delivered directly. */
   #direct: DirectDeliveries | null = null;
-  /** Null until a message was given out under the setting `prefetchMax`. */
-  #prefetched: PrefetchCounts | null = null;
-  #transfers = new Map<GroupMember, number[]>();
   /** The pair time at which messages were last dispatched. */
   #dispatchedAt = 0;
-  /** The pair time at which to lower the delivery bounds. Null: the next dispatch sets it. */
-  #lowersAt: number | null = Infinity;
   readonly #migration: LocalMigration;
 
-  constructor(group: DispatchedQueue, context: DispatcherContext) {
-    this.#group = group;
+  constructor(queue: DispatchedQueue, context: DispatcherContext) {
+    this.#queue = queue;
     this.#context = context;
-    this.#selections = new Selections(group, context);
-    this.#members = new ConnectedMembers({
-      selections: this.#selections,
-      sources: () => [group.stored ?? undefined, group.local],
+    const selections = (this.#selections = new Selections(queue, context));
+    const members = (this.#members = new ConnectedMembers({
+      selections,
+      sources: () => [queue.stored ?? undefined, queue.local],
       onActivated: (member) => this.offer(member),
       onGroupsFreed: () => this.onMessageAdded(),
-    });
-    this.#settlements = new Settlements(group, context);
-    this.#migration = new LocalMigration(group);
-    this.#oversized = new OversizedMessages({
-      group,
-      attached: this.#members.all,
-      deliveryFor: (member, queued) => this.#deliveryFor(member, queued),
-      settlements: this.#settlements,
+    }));
+    const settlements = (this.#settlements = new Settlements(queue, context));
+    const turns = (this.#turns = new MemberTurns(this, queue, members));
+    const bounds = (this.#bounds = new BoundsKeeper(this, queue, context));
+    const oversized = (this.#oversized = new OversizedMessages({
+      queue,
+      members,
+      turns,
+      settlements,
       context,
+    }));
+    const handover = (this.#handover = new Handover({
+      owner: this,
+      queue,
+      context,
+      turns,
+      settlements,
+      counters: this.counters,
+    }));
+    this.#scan = new QueueScan({
+      owner: this,
+      queue,
+      context,
+      turns,
+      settlements,
+      members,
+      selections,
+      handover,
+      bounds,
+      oversized,
     });
+    this.#migration = new LocalMigration(queue);
   }
 
   /** True if members are connected to this server. */
@@ -132,8 +105,8 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   get undelivered(): number {
-    const { undelivered, backoff } = this.#group.source;
-    return this.#isStopped() ? 0 : Math.max(undelivered - backoff.count - backoff.heldBack, 0);
+    const { undelivered, backoff } = this.#queue.source;
+    return this.#scan.isStopped ? 0 : Math.max(undelivered - backoff.count - backoff.heldBack, 0);
   }
 
   /** Even if the message is gone, the member must offer its capacity again. */
@@ -154,13 +127,13 @@ export class Dispatcher implements DeliveryOwner {
   /** Adds a member that has connected. */
   attach(member: GroupMember, consumer: Consumer): void {
     // An MQTT client may subscribe to the address of a temporary queue, but only the owner gets its messages.
-    if (this.#group.declared?.terms?.owner !== undefined && member.onReady === undefined) return;
+    if (this.#queue.declared?.terms?.owner !== undefined && member.onReady === undefined) return;
     const { counters } = this;
     if (!counters.consumers.has(member))
       counters.consumers.set(member, new ConsumerCounters(counters, this.#context.acknowledgementTimes));
     if (this.#dispatchedAt < this.#context.sharesUntil) (this.#newcomers ??= new Set()).add(member);
-    this.#group.stored?.begin();
-    if (consumer.isBrowser !== true) this.#prepareBounds();
+    this.#queue.stored?.begin();
+    if (consumer.isBrowser !== true) this.#bounds.prepare();
     else this.storeDirect();
     this.#members.add(member, consumer);
     this.#oversized.requeue();
@@ -173,19 +146,13 @@ export class Dispatcher implements DeliveryOwner {
   detach(member: GroupMember): void {
     this.counters.consumers.delete(member);
     this.#newcomers?.delete(member);
-    this.#lastAttempts?.forget(member);
+    this.#turns.lastAttempts?.forget(member);
     this.#members.remove(member);
     member.groupDeliveries?.removeBlocked(this);
-    if (
-      !this.hasConnectedMembers &&
-      this.#context.tracking.fromSeq !== null &&
-      this.#group.declared !== null
-    ) {
-      this.#lowersAt = null;
-      this.#context.busy(this);
-    }
+    if (this.hasConnectedMembers) return;
+    this.#bounds.onLastConsumerLeft();
     // A retired queue may have no member left that could get its messages.
-    if (!this.hasConnectedMembers) this.#context.hasOps(this);
+    this.#context.hasOps(this);
   }
 
   /**
@@ -229,7 +196,7 @@ export class Dispatcher implements DeliveryOwner {
     this.#settlements.settle(unacked);
     if (unacked.stage === 'leaving' && unacked.unstored !== null) this.#direct?.onAcknowledged(unacked);
     // A local queue has removed the message, which may have freed its message group.
-    if (unacked.source === this.#group.local) this.onMessageAdded();
+    if (unacked.source === this.#queue.local) this.onMessageAdded();
     else this.#context.hasOps(this);
   }
 
@@ -249,23 +216,19 @@ export class Dispatcher implements DeliveryOwner {
    */
   dispatch(now: number): boolean {
     this.#dispatchedAt = now;
-    const source = this.#group.source;
-    if (this.#settlements.requeueNext() || this.#restoreWait(source) || source.stepWaits(now)) return true;
+    const source = this.#queue.source;
+    if (this.#settlements.requeueNext() || this.#scan.restoreWait(now) || source.stepWaits(now)) return true;
     if (this.#direct?.isReturning === true) return false;
     if ((this.#direct?.dueAt ?? Infinity) <= now) this.storeDirect();
-    this.#lastAttempts?.resume(now, (member) => this.offer(member));
-    if (this.#wakeIdle() || this.#selections.takeTurn(this.#dispatchTo)) return true;
-    if ((this.#lowersAt ??= now + BOUNDS_KEPT_MS) <= now) {
-      this.#lowersAt = Infinity;
-      source.bounds?.lower();
-      this.#context.hasOps(this);
-    }
-    const delayedTo = this.#isStopped() ? Infinity : source.delays.dueAt;
+    this.#turns.lastAttempts?.resume(now, (member) => this.offer(member));
+    if (this.#scan.wakeIdle(now) || this.#selections.takeTurn(this.#serve)) return true;
+    const lowersAt = this.#bounds.lowerIfDue(now);
+    const delayedTo = this.#scan.isStopped ? Infinity : source.delays.dueAt;
     const dueAt = Math.min(
       delayedTo,
-      this.#lowersAt,
+      lowersAt,
       source.backoff.dueAt,
-      this.#lastAttempts?.dueAt ?? Infinity,
+      this.#turns.lastAttempts?.dueAt ?? Infinity,
       this.#direct?.dueAt ?? Infinity,
     );
     if (dueAt < Infinity) this.#context.delayed(this, dueAt);
@@ -279,24 +242,24 @@ export class Dispatcher implements DeliveryOwner {
   deliverDirect(message: Message, now: number, send: DirectSend | null): boolean {
     if (send !== null && this.#direct?.admits(send) === false) return false;
     const { plain, areAllPlain } = this.#selections;
-    const { undelivered, waiting } = this.#group.source;
+    const { undelivered, waiting } = this.#queue.source;
     const isInOrder =
-      undelivered + this.#group.local.queue.length === 0 &&
+      undelivered + this.#queue.local.queue.length === 0 &&
       waiting === null &&
       !this.#settlements.isRequeuing &&
       this.#direct?.isReturning !== true &&
-      this.#lastAttempts?.isIdle !== false;
-    if (!isInOrder || !areAllPlain || this.#isStopped()) return false;
+      this.#turns.lastAttempts?.isIdle !== false;
+    if (!isInOrder || !areAllPlain || this.#scan.isStopped) return false;
     this.#dispatchedAt = now;
-    const next = this.#nextAssignment(plain, { message, qos: 1 }, null, false);
+    const next = this.#turns.next(plain, { message, qos: 1 }, null, false, now);
     if (next === null || !takesDirect(next.member)) return false;
     const unacked = new UnackedDelivery(
       { owner: this, member: next.member, delivery: next.delivery, isRedelivery: false, stage: 'direct' },
-      this.#group.source,
+      this.#queue.source,
     );
     (this.#direct ??= new DirectDeliveries()).add(unacked, send);
-    this.#takeTurn(plain, next);
-    this.#lend(unacked);
+    this.#turns.take(plain, next);
+    this.#handover.lend(unacked, now);
     this.counters.unstored += 1;
     this.#context.busy(this);
     return true;
@@ -319,21 +282,19 @@ export class Dispatcher implements DeliveryOwner {
     const consumer = this.#members.all.get(member);
     if (consumer === undefined) return false;
     const selection = this.#selections.of(consumer);
-    const available = this.#group.stored?.pick(selection, number);
+    const available = this.#queue.stored?.pick(selection, number);
     if (!available) return false;
     this.#dispatchedAt = now;
-    const assignment = { member, delivery: this.#deliveryFor(member, available.queued) };
-    this.#takeTurn(selection, assignment);
-    this.#assign(available, assignment);
+    const assignment = { member, delivery: this.#turns.deliveryFor(member, available.queued) };
+    this.#turns.take(selection, assignment);
+    this.#handover.assign(available, assignment, now);
     return true;
   }
 
   /** Returns true if the member has capacity and the last `dispatch` has found nothing more for it. */
   hasNothingFor(member: GroupMember): boolean {
     const consumer = this.#members.all.get(member);
-    if (consumer === undefined || this.isPassedOver(member) || this.#lastAttempts?.holdsUp(member) === true)
-      return true;
-    if (this.#isAtPrefetchMax(member)) return true;
+    if (consumer === undefined || this.isPassedOver(member) || this.#turns.isHeldUp(member)) return true;
     const { candidates, search } = this.#selections.of(consumer);
     return (
       search === 'exhausted' &&
@@ -343,15 +304,9 @@ export class Dispatcher implements DeliveryOwner {
     );
   }
 
-  /** Returns true if the member could take a message now. */
+  /** See `MemberTurns`. */
   hasCapacity(member: GroupMember): boolean {
-    const { qos } = this.#group.subscriptionOf(member);
-    return member.consumer?.hasCapacity(qos) === true && !this.#isAtPrefetchMax(member);
-  }
-
-  #isAtPrefetchMax(member: GroupMember): boolean {
-    const count = this.#prefetched?.of(member) ?? 0;
-    return count > 0 && count >= (this.#group.policy.prefetchMax || Infinity);
+    return this.#turns.hasCapacity(member);
   }
 
   /** See `ConnectedMembers`. */
@@ -361,7 +316,7 @@ export class Dispatcher implements DeliveryOwner {
 
   /** See `DispatchQueue.isHoldingFor`. */
   isHoldingFor(member: GroupMember, consumer: Consumer): boolean {
-    return this.#group.stored?.isHoldingFor(this.#selections.of(consumer), member) === true;
+    return this.#queue.stored?.isHoldingFor(this.#selections.of(consumer), member) === true;
   }
 
   /** See `OversizedMessages.firstBytes`. */
@@ -371,8 +326,8 @@ export class Dispatcher implements DeliveryOwner {
 
   /** The limit at which later messages wait too; null if none is reached. */
   get limitReached(): Readonly<{ name: keyof DispatchLimits | 'memory'; count: number }> | null {
-    const { limits, holding, backoff } = this.#group.source;
-    if (this.#group.source.hasTooManyWaiting(this.#context.failedMax))
+    const { limits, holding, backoff } = this.#queue.source;
+    if (this.#queue.source.hasTooManyWaiting(this.#context.failedMax))
       return backoff.count >= this.#context.failedMax
         ? { name: 'memory', count: backoff.count }
         : { name: 'waiting', count: limits.waiting };
@@ -382,37 +337,35 @@ export class Dispatcher implements DeliveryOwner {
 
   /** Drops these expired messages of the durable queue, unless a member has them. */
   dropExpired(numbers: readonly number[]): void {
-    for (const number of numbers) this.#dropExpired(this.#group.source, number);
+    for (const number of numbers) this.#scan.dropExpired(this.#queue.source, number);
     this.#context.busy(this);
   }
 
   /** Returns the operations to propose. */
   takeOps(now: number): readonly Op[] {
-    const { opId: group } = this.#group;
+    const { opId: group } = this.#queue;
     if (group === null) return [];
-    const { bounds } = this.#group.source;
+    const { bounds } = this.#queue.source;
     const ops = this.#direct?.takeOps(group) ?? [];
     if (bounds?.hasOp === true) ops.unshift(bounds.takeOp());
-    for (const [{ clientId }, numbers] of this.#transfers)
-      ops.push({ type: 'hand', group, clientId, numbers });
-    if (this.#transfers.size > 0) this.#transfers = new Map();
+    this.#handover.takeOps(group, ops);
     this.#settlements.takeOps(group, Math.max(now, this.#dispatchedAt), ops);
     // `onMigrated` relies on the local queue's messages being committed first.
     if (this.#direct?.isStoring === true) return ops;
-    if (!this.#group.isRetired)
+    if (!this.#queue.isRetired)
       this.#migration.takeOps(group, this.#selections.plain, this.#dispatchedAt, ops);
     else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
     return ops;
   }
 
   onBoundsCommitted(): void {
-    if (this.#group.source.bounds?.hasOp === true) this.#context.hasOps(this);
+    if (this.#queue.source.bounds?.hasOp === true) this.#context.hasOps(this);
     this.onMessageAdded();
   }
 
-  /** Call this when the group has a new message. */
+  /** Call this when the queue has a new message. */
   onMessageAdded(): void {
-    const mayResume = this.#lastAttempts?.isIdle === false || this.#group.source.waiting !== null;
+    const mayResume = this.#turns.lastAttempts?.isIdle === false || this.#queue.source.waiting !== null;
     if (this.#selections.mayHaveCandidates || mayResume) this.#context.busy(this);
   }
 
@@ -422,7 +375,7 @@ export class Dispatcher implements DeliveryOwner {
    */
   dispatchTransient(message: Message): void {
     for (const [member, consumer] of this.#members.all) {
-      const delivery = deliveryOf({ message, qos: 0 }, this.#group.subscriptionOf(member));
+      const delivery = deliveryOf({ message, qos: 0 }, this.#queue.subscriptionOf(member));
       if (!takesTransient(consumer) || !consumer.fits(delivery)) continue;
       this.#members.all.delete(member);
       this.#members.all.set(member, consumer);
@@ -434,13 +387,9 @@ export class Dispatcher implements DeliveryOwner {
     this.#context.clientDrops.count(isRead ? 'tooLarge' : 'backlog', 1);
   }
 
-  /** Sends a message that had to be settled first. `queued`: null if the message was already gone. */
+  /** See `Handover.settled`. */
   settled(unacked: UnackedDelivery | null, queued: QueuedMessage | null): void {
-    if (unacked === null) return;
-    const isTaken = unacked.stage === 'taking';
-    // An operator may remove a message that is being moved to a session.
-    unacked.endPending();
-    if (isTaken && queued !== null) this.#deliverSettled(unacked.member, unacked.delivery);
+    this.#handover.settled(unacked, queued);
   }
 
   /** Call this when the durable queue has got the oldest message that is being moved there. */
@@ -457,7 +406,7 @@ export class Dispatcher implements DeliveryOwner {
   }
 
   /** Call this when the durable queue has ended. Messages that were being moved there are requeued. */
-  onDurableQueueEnded(source: DispatchQueue<UnackedDelivery>): void {
+  onDurableQueueEnded(source: Source): void {
     this.#oversized.requeue();
     this.#migration.requeue();
     this.#resetSource(source);
@@ -466,143 +415,27 @@ export class Dispatcher implements DeliveryOwner {
   /** Forgets all unacked deliveries. Called when this server stops being active. */
   reset(): void {
     assert(!this.hasConnectedMembers, 'no client is connected to a server that is no longer active');
-    if (this.#group.stored !== null) this.#resetSource(this.#group.stored);
+    if (this.#queue.stored !== null) this.#resetSource(this.#queue.stored);
   }
 
-  readonly #dispatchTo = (selection: Selection): boolean => {
-    const { candidates } = selection;
-    selection.search = 'open';
-    if (candidates.size === 0 && this.#canWaitUnread) return false;
-    // A browser also shows the messages that were delivered directly before it came.
-    if (selection.isBrowser ? this.#direct?.isStoring === true : this.#isStopped()) {
-      if (!selection.isBrowser) selection.search = 'exhausted';
-      return false;
-    }
-    for (let available = this.#peek(selection); available !== null; available = this.#peek(selection)) {
-      const { source, cursor, queued } = available;
-      if (queued.message.bytes >= READ_STEP_BYTES)
-        this.#context.count(queued.message.bytes / READ_STEP_BYTES);
-      if (queued.message.hasExpired(this.#dispatchedAt) && !this.#settlements.isDeadLetterQueue) {
-        if (this.#settlements.size >= EXPIRED_MAX) return false;
-        cursor.shift(queued.number);
-        this.#dropExpired(source, queued.number);
-        return true;
-      }
-      if (!selection.isBrowser && source.waiting?.holds(queued.number, queued.message.groupId) === true) {
-        cursor.shift(queued.number);
-        return true;
-      }
-      if (!selection.isBrowser && candidates.size > 0 && !this.#isWithinBounds(available)) return false;
-      const owner = cursor.ownerOf(queued.message);
-      const assignment = this.#nextAssignment(selection, queued, owner, source.isSuspect(queued.number));
-      if (assignment !== null) {
-        cursor.shift(queued.number);
-        this.#takeTurn(selection, assignment);
-        this.#assign(available, assignment);
-        return true;
-      }
-      if (candidates.size === 0) return false;
-      // The cursor now holds the message back for its owner.
-      if (owner !== null && !selection.hasCandidate(owner)) continue;
-      // The message is too long for its owner, so its group moves.
-      if (owner !== null && cursor.freeGroupOf(queued.message)) continue;
-      if (selection.isBrowser) cursor.shift(queued.number);
-      else if (!this.#oversized.add(available)) break;
-    }
-    this.#onNothingAvailable(selection);
-    return false;
-  };
-
-  /** Reads one message for the idle selections. Returns false if there is none. */
-  #wakeIdle(): boolean {
-    const reader = this.#selections.idleReader;
-    if (reader === null) return false;
-    reader.search = 'open';
-    const available = this.#peek(reader);
-    if (available === null) {
-      this.#onNothingAvailable(reader);
-      return false;
-    }
-    const { source, cursor, queued } = available;
-    this.#context.count(queued.message.bytes / READ_STEP_BYTES);
-    this.#selections.wakeFor(cachedFieldsOf(queued.message, source.index?.headers));
-    cursor.shift(queued.number);
-    return true;
-  }
+  readonly #serve = (selection: Selection): boolean =>
+    this.#scan.serve(selection, this.#dispatchedAt, this.#direct?.isStoring === true);
 
   #onReturning(isUnstored: boolean): void {
     if (isUnstored) this.storeDirect();
     this.#context.busy(this);
   }
 
-  #isWithinBounds({ source, queued }: AvailableMessage<UnackedDelivery>): boolean {
-    const isWithin =
-      source.bounds?.admit(
-        queued.number,
-        queued.message.priority,
-        source.queue.length - source.undelivered,
-      ) !== false;
-    const hasOp = source.bounds?.hasOp === true;
-    if (hasOp) this.#context.hasOps(this);
-    // A backlog would soon reach the bound.
-    if (!isWithin || (hasOp && source.undelivered > 1)) this.#context.isCommitAwaited = true;
-    return isWithin;
-  }
-
-  /** The bounds of an empty queue are committed with its next message at the latest, which then need not wait for them. */
-  #prepareBounds(): void {
-    const { bounds, queue } = this.#group.source;
-    this.#lowersAt = Infinity;
-    if (queue.length === 0) bounds?.admit(queue.next, DEFAULT_PRIORITY, 0);
-    if (bounds?.hasOp === true) this.#context.hasOps(this);
-  }
-
-  /** True if only browsers get messages: the queue is paused, or none may pass those that wait for their redelivery. */
-  #isStopped(): boolean {
-    const terms = this.#group.declared?.terms;
-    const { waiting } = this.#group.source;
-    if (terms?.isPaused === true || waiting === null) return terms?.isPaused === true;
-    return (
-      this.#group.policy.keepOrder ||
-      (waiting.retries.size > 0 && this.#members.all.size <= 1) ||
-      this.#group.source.hasTooManyWaiting(this.#context.failedMax)
-    );
-  }
-
-  #restoreWait(source: DispatchQueue<UnackedDelivery>): boolean {
-    const bytes = source.restoreWait(this.#dispatchedAt, this.#group);
-    if (bytes !== null) this.#context.count(bytes / READ_STEP_BYTES);
-    return bytes !== null;
-  }
-
-  /** True if no body needs to be read until a member has capacity. The expiry sweep checks declared queues. */
-  get #canWaitUnread(): boolean {
-    const { declared, source } = this.#group;
-    return declared !== null && source.delays.dueAt > this.#dispatchedAt;
-  }
-
   /** Waits for the member's first capacity, because one that never reads would hold up its groups. */
   #shareGroupsWith(member: GroupMember, consumer: Consumer): void {
-    const { qos } = this.#group.subscriptionOf(member);
+    const { qos } = this.#queue.subscriptionOf(member);
     if (!consumer.hasCapacity(qos)) return member.groupDeliveries?.addBlocked(this, qos);
     this.#newcomers?.delete(member);
-    this.#group.source.addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
-  }
-
-  #onNothingAvailable(selection: CursorReader): void {
-    if (selection.search === 'open') selection.search = 'exhausted';
-    const needsBudget = selection === this.#selections.plain && selection.budget.skipsLeft <= 0;
-    if (selection.search === 'paused' || needsBudget) this.#context.paused(this);
-  }
-
-  #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
-    if (!source.markLeaving(number)) return;
-    this.#settlements.removeExpired(source, number);
-    this.#context.hasOps(this);
+    this.#queue.source.addNewcomer(this.#selections.of(consumer), member, this.#context.sharesUntil);
   }
 
   /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */
-  #resetSource(source: DispatchQueue<UnackedDelivery>): void {
+  #resetSource(source: Source): void {
     for (const unacked of source.allUnacked()) unacked.endPending();
     source.reset();
     this.#selections.onReset();
@@ -610,149 +443,7 @@ export class Dispatcher implements DeliveryOwner {
     this.#direct = null;
     this.#oversized.clear();
     this.#settlements.clear();
-    this.#transfers = new Map();
+    this.#handover.clear();
     this.#migration.clear();
-  }
-
-  /**
-   * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
-   * without capacity are skipped until they have capacity again. `owner`: no other member may take it.
-   */
-  #nextAssignment(
-    { candidates }: Selection,
-    queued: Pick<QueuedMessage, 'message' | 'qos'>,
-    owner: object | null,
-    isSuspect: boolean,
-  ): Assignment | null {
-    for (const member of candidates) {
-      if (owner !== null && member !== owner) continue;
-      const consumer = required(
-        this.#members.all.get(member),
-        'the connection of a member that may have capacity',
-      );
-      const { qos } = this.#group.subscriptionOf(member);
-      if (!consumer.hasCapacity(qos)) {
-        candidates.delete(member);
-        member.groupDeliveries?.addBlocked(this, qos);
-        continue;
-      }
-      if (this.#isAtPrefetchMax(member)) {
-        candidates.delete(member);
-        continue;
-      }
-      const delivery = this.#deliveryFor(member, queued);
-      if (!consumer.fits(delivery)) continue;
-      if (consumer.memory?.admits(delivery.message) === false) {
-        candidates.delete(member);
-        member.groupDeliveries?.addBlocked(this, qos);
-        continue;
-      }
-      if (isSuspect) this.#lastAttempts ??= new LastAttempts();
-      if (this.#lastAttempts?.admit(member, isSuspect, this.#dispatchedAt) !== false)
-        return { member, delivery };
-      candidates.delete(member);
-    }
-    return null;
-  }
-
-  /** The member gets the message, so it comes last for the next one. */
-  #takeTurn({ candidates }: Selection, { member, delivery }: Assignment): void {
-    if (candidates.size > 1 && candidates.delete(member)) candidates.add(member);
-    member.groupDeliveries?.rotate(this);
-    member.consumer?.memory?.assigned(delivery.message);
-  }
-
-  #lend(unacked: UnackedDelivery): void {
-    const { member, isRedelivery } = unacked;
-    unacked.counters = this.counters.consumers.get(member);
-    unacked.counters?.onAssigned(true, isRedelivery, this.#dispatchedAt);
-    member.groupDeliveries?.assign(unacked);
-    if (
-      member.consumer?.obeysPrefetchMax === true &&
-      this.#group.declared !== null &&
-      this.#group.policy.prefetchMax > 0
-    )
-      (this.#prefetched ??= new PrefetchCounts((one) => this.offer(one))).add(unacked);
-    this.#context.ready(member);
-  }
-
-  #assign(available: AvailableMessage<UnackedDelivery>, { member, delivery: plain }: Assignment): void {
-    const { source, queued, history } = available;
-    const { number } = queued;
-    const delivery = history === null ? plain : { history, ...plain };
-    const isRedelivery = history !== null && history.count > 0;
-    const { qos } = delivery;
-    if (member.consumer?.isBrowser === true) {
-      member.pendingQos0.push(delivery);
-      return this.#context.ready(member);
-    }
-    source.bounds?.onDelivered(queued);
-    if (qos === 1) {
-      const unacked = new UnackedDelivery(
-        { owner: this, member, delivery, isRedelivery, stage: 'lent' },
-        source,
-        number,
-      );
-      source.markUnacked(unacked, available);
-      return this.#lend(unacked);
-    }
-    this.counters.consumers.get(member)?.onAssigned(false, isRedelivery, this.#dispatchedAt);
-    if (source === this.#group.local) {
-      source.remove(number);
-      return this.#deliverSettled(member, delivery);
-    }
-    const stage = qos === 2 && member.isDurable ? 'handing' : 'taking';
-    const unacked = new UnackedDelivery(
-      { owner: this, member, delivery, isRedelivery, stage },
-      source,
-      number,
-    );
-    source.markUnacked(unacked, available);
-    if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
-    this.#context.hasOps(this);
-    if (stage === 'taking') this.#settlements.remove(source, number);
-    else {
-      const numbers = this.#transfers.get(member);
-      if (numbers === undefined) this.#transfers.set(member, [number]);
-      else numbers.push(number);
-    }
-  }
-
-  /**
-   * Delivers a message that is in no queue of the group any more: with QoS 0, or with QoS 2 to a session that
-   * is not durable.
-   */
-  #deliverSettled(member: GroupMember, delivery: Delivery): void {
-    const { message, qos } = delivery;
-    if (member.consumer === null) {
-      // It was never sent, so another member may get it.
-      return this.#group.requeueUnsent(message);
-    }
-    if (qos === 0) member.pendingQos0.push(delivery);
-    else member.queue.add(message, { ...delivery, qos });
-    this.#context.ready(member);
-  }
-
-  /** Returns the selection's next message. Those of a retired queue come first. */
-  #peek(selection: CursorReader): AvailableMessage<UnackedDelivery> | null {
-    const { stored, isRetired, local } = this.#group;
-    const { skipsLeft } = selection.budget;
-    const available =
-      stored?.peek(selection, this.#dispatchedAt) ??
-      (stored === null || isRetired ? local.peek(selection, this.#dispatchedAt) : null);
-    const skipped = skipsLeft - selection.budget.skipsLeft;
-    if (skipped > 0) this.#context.count(skipped * SKIP_STEPS);
-    return available;
-  }
-
-  /**
-   * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
-   * reader has acknowledged it.
-   */
-  #deliveryFor(member: GroupMember, queued: Pick<QueuedMessage, 'message' | 'qos'>): Delivery {
-    const subscription = this.#group.subscriptionOf(member);
-    if (!this.#settlements.isDeadLetterQueue) return deliveryOf(queued, subscription);
-    const { opId, content } = queued.message;
-    return deliveryOf({ message: new Message(opId, { ...content, expiresAt: null }), qos: 1 }, subscription);
   }
 }

@@ -8,12 +8,12 @@ import type { Selection } from './selection.ts';
 const MIGRATING_MAX = 64;
 
 export class LocalMigration {
-  readonly #group: DispatchedQueue;
+  readonly #queue: DispatchedQueue;
   /** Numbers in the local queue that are being moved, in order. */
   #numbers: number[] = [];
 
-  constructor(group: DispatchedQueue) {
-    this.#group = group;
+  constructor(queue: DispatchedQueue) {
+    this.#queue = queue;
   }
 
   get isMoving(): boolean {
@@ -23,7 +23,7 @@ export class LocalMigration {
   /** Adds the operations for the next messages, unless earlier ones are not committed yet. */
   takeOps(group: OpId, selection: Selection, now: number, ops: Op[]): void {
     if (this.isMoving) return;
-    const { local } = this.#group;
+    const { local } = this.#queue;
     while (this.#numbers.length < MIGRATING_MAX) {
       const available = local.peek(selection, now);
       if (available === null) return;
@@ -37,12 +37,12 @@ export class LocalMigration {
   /** The durable queue has the oldest message now. Returns true if the next ones can follow. */
   onCommitted(): boolean {
     const number = this.#numbers.shift();
-    if (number !== undefined) this.#group.local.remove(number);
+    if (number !== undefined) this.#queue.local.remove(number);
     return this.#numbers.length === 0;
   }
 
   requeue(): void {
-    this.#group.local.requeue(this.#numbers.map((number) => ({ number, isRedelivery: false })));
+    this.#queue.local.requeue(this.#numbers.map((number) => ({ number, isRedelivery: false })));
   }
 
   clear(): void {

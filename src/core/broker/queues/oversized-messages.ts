@@ -1,19 +1,20 @@
 /**
- * Oversized messages: those that are too long for all members of a group that have capacity. Such a message is set aside
+ * Oversized messages: those that are too long for all members of a queue that have capacity. Such a message is set aside
  * if it may fit a member that has none or is disconnected. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
  */
-import type { Delivery, QueuedMessage } from '../operations/delivery.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
+import type { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { AvailableMessage } from './dispatch-queue.ts';
 import type { DispatchedQueue } from './dispatched-queue.ts';
+import type { MemberTurns } from './member-turns.ts';
 import type { DropContext, Settlements } from './settlements.ts';
 import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 
 export type OversizedDeps = Readonly<{
-  group: DispatchedQueue;
-  attached: ReadonlyMap<GroupMember, Consumer>;
-  deliveryFor: (member: GroupMember, queued: QueuedMessage) => Delivery;
+  queue: DispatchedQueue;
+  members: ConnectedMembers;
+  turns: MemberTurns;
   settlements: Settlements;
   context: DropContext;
 }>;
@@ -41,7 +42,7 @@ export class OversizedMessages {
 
   /** Sets the message aside, or drops it. Returns false if it can't be passed, because of a limit. */
   add(available: AvailableMessage<UnackedDelivery>): boolean {
-    const { group, attached, deliveryFor, settlements, context } = this.#deps;
+    const { queue, members, turns, settlements, context } = this.#deps;
     const { source, cursor, queued } = available;
     const others = this.#setAside.filter(
       (one) => (one.source !== source || one.queued.number !== queued.number) && isQueued(one),
@@ -49,8 +50,8 @@ export class OversizedMessages {
     if (others.length >= source.limits.oversized || !cursor.setAside(queued)) return false;
     // The copy of a private reply fits no member of an MQTT group, and must not hold up the others.
     const isPrivate = !source.isScheduled && temporaryNameIn(queued.message.address) !== null;
-    let mayFit = group.expectsMembers && !isPrivate;
-    for (const [member, consumer] of attached) mayFit ||= consumer.fits(deliveryFor(member, queued));
+    let mayFit = queue.expectsMembers && !isPrivate;
+    for (const [member, consumer] of members.all) mayFit ||= consumer.fits(turns.deliveryFor(member, queued));
     if (mayFit) this.#setAside = [...others, available];
     else if (source.markLeaving(queued.number)) {
       settlements.remove(source, queued.number);
@@ -61,8 +62,8 @@ export class OversizedMessages {
 
   /** Call this when a member may have capacity. Requeues the messages if one of them fits it. */
   offer(member: GroupMember, consumer: Consumer): void {
-    const { deliveryFor } = this.#deps;
-    if (this.#setAside.some(({ queued }) => consumer.fits(deliveryFor(member, queued)))) this.requeue();
+    const { turns } = this.#deps;
+    if (this.#setAside.some(({ queued }) => consumer.fits(turns.deliveryFor(member, queued)))) this.requeue();
   }
 
   /** Makes the cursors read the messages again. */

@@ -32,13 +32,13 @@ const keyOf = (consumer: Consumer): Key =>
 export class Selections {
   /** The members without a selector. It stays when it has none. */
   readonly plain = new Selection({}, { skipsLeft: SKIPS_MAX.plain });
-  readonly #group: DispatchedQueue;
+  readonly #queue: DispatchedQueue;
   readonly #context: SelectionContext;
   /** The other selections with members; null while there are none. */
   #others: OtherSelections | null = null;
 
-  constructor(group: DispatchedQueue, context: SelectionContext) {
-    this.#group = group;
+  constructor(queue: DispatchedQueue, context: SelectionContext) {
+    this.#queue = queue;
     this.#context = context;
   }
 
@@ -66,7 +66,7 @@ export class Selections {
     const key = keyOf(consumer);
     const selection = key === '' ? this.plain : (this.#others?.byKey.get(key) ?? this.#begin(key, consumer));
     if ((selection.members += 1) > 1) return;
-    const { prioritizedMessages } = this.#group.policy;
+    const { prioritizedMessages } = this.#queue.policy;
     if (selection.isPrioritized !== prioritizedMessages) this.#forget(selection);
     selection.isPrioritized = prioritizedMessages;
   }
@@ -80,7 +80,7 @@ export class Selections {
     others.idle.remove(selection);
     if (others.byKey.size === 0) this.#others = null;
     const { suspendedSearches } = this.#context;
-    const isShort = (this.#group.stored?.queue.length ?? 0) < SUSPENDED_FROM;
+    const isShort = (this.#queue.stored?.queue.length ?? 0) < SUSPENDED_FROM;
     if (isShort) suspendedSearches.endAll(this);
     // The index of the queue finds IDs without a search.
     if (isShort || selection.isBrowser || selection.selector?.ids !== undefined) this.#forget(selection);
@@ -121,7 +121,7 @@ export class Selections {
       const hasWork = selection.candidates.size > 0 || selection === this.plain;
       const hasDispatched = hasWork && dispatch(selection);
       round.delete(selection);
-      if (!hasWork || (!hasDispatched && idle.admit(selection, this.#group.stored ?? undefined)))
+      if (!hasWork || (!hasDispatched && idle.admit(selection, this.#queue.stored ?? undefined)))
         active.delete(selection);
       else if ((hasDispatched || selection.budget.skipsLeft < skipsLeft) && active.delete(selection))
         active.add(selection);
@@ -157,7 +157,7 @@ export class Selections {
   }
 
   #forget(selection: Selection): void {
-    this.#group.source.forget(selection);
+    this.#queue.source.forget(selection);
   }
 }
 
