@@ -100,61 +100,23 @@ export interface Transaction {
  */
 export type TransactionTerms = Readonly<{ keepsDeliveries?: boolean; alwaysWaits?: boolean }>;
 
-export interface Destinations {
-  readonly virtualTopicOf: VirtualTopics;
-  /**
-   * Proposes to create the queue if it is missing and `autoQueues` allows it. Returns null if a message that is
-   * submitted from now on will find it. Cheap enough for each message of an anonymous link. `from`: the filter of
-   * a virtual topic, which a new queue collects.
-   */
-  ensureQueue(name: string, from?: string): DestinationRefusal | null;
-  /** Gives a message for a queue to a waiting consumer, if the queue allows that. Returns false if it must be submitted. */
-  deliverDirect(sender: Sender, submission: Submission): boolean;
-  /** Finds or creates a queue, for a producer, consumer or browser. It also finds a temporary one: see `ownerOf`. */
-  openQueue(name: string, callbacks: OpenCallbacks, from?: string): void;
-  /**
-   * Creates a temporary queue with a random name. `previous`: the name of one that the client asks to have again; it
-   * gets that if it exists and has this owner. A temporary topic is such a queue that stays empty: its ID is the
-   * topic's, and it records the owner. `isNamed`: the client has chosen the name `previous`, and can use no other.
-   */
-  openTemporary(
-    owner: DestinationOwner,
-    previous: string | null,
-    callbacks: OpenCallbacks,
-    isNamed?: boolean,
-  ): void;
-  /** Call this before `consume` and `consumeTopic`. Returns null if the selectors of the pair have space for this one. */
-  admitSelector(text: string | null, use?: SelectorUse): DestinationRefusal | null;
-  /** The same before an outcome with annotations of this size. */
-  admitAnnotations(bytes: number): DestinationRefusal | null;
-  /** Returns true if the queue counts towards `autoQueues.countMax`, and a new one could not replace it. */
-  holdsAutomaticPlace(queue: DeclaredQueueView): boolean;
-  /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
-  ownerOf(name: string): DestinationOwner | null;
+export interface Subscriptions {
   /**
    * Finds or creates a durable subscription. Another selection empties it. It is `inUse` if `isShared` differs, and
    * if it has handles and is not shared or the selection differs.
    */
-  openSubscription(
+  open(
     subscription: SubscriptionName & TopicSelection & Readonly<{ isShared: boolean }>,
     callbacks: OpenCallbacks,
   ): void;
   /** Returns a durable subscription with the name of its queue; null if there is none, or it is another user's. */
-  findSubscription(
+  find(
     name: SubscriptionName,
   ): (TopicSelection & Readonly<{ name: string; isShared: boolean; askedAs: string | null }>) | null;
   /** Deletes a durable subscription. Release the link's own handle first: with any handle, it is `inUse`. */
   unsubscribe(name: SubscriptionName, done: (refusal: DestinationRefusal | null) => void): void;
   /** Stops a durable subscription from collecting until it is opened again. It keeps its messages. */
   suspend(subscription: DeclaredQueueView): void;
-  /** The same as `QueueHandle.isFull`, by the name of the queue. */
-  isFull(name: string): boolean;
-  /** Returns the pair time (ms) at which a link last had this subscription. Also for the standby, which knows less. */
-  lastUseOf(queue: DeclaredQueueView): number;
-  /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */
-  remove(name: string, done: () => void): void;
-  /** Deletes a queue that clients have created, if it has no consumers. Its dead letters stay. */
-  removeUnread(name: string, done: (refusal: DestinationRefusal | null) => void): void;
   /**
    * Adds a consumer of a topic, with a subscription that is not durable and takes effect immediately. `sharedAs`: the
    * consumers with this name share it, and it ends with the last; it is `inUse` if they have another selection.
@@ -163,6 +125,13 @@ export interface Destinations {
     selection: TopicSelection & Readonly<{ container: string; sharedAs: SubscriptionName | null }>,
     options: ConsumerOptions,
   ): QueueConsumer | DestinationRefusal;
+}
+
+export interface DestinationSends {
+  /** Gives a message for a queue to a waiting consumer, if the queue allows that. Returns false if it must be submitted. */
+  deliverDirect(sender: Sender, submission: Submission): boolean;
+  /** The same as `QueueHandle.isFull`, by the name of the queue. */
+  isFull(name: string): boolean;
   /** Asks the gate about one message. A queue that refuses it counts as full until it is smaller. */
   whyFull(sender: Sender, submission: Submission): Rejection | null;
   /**
@@ -177,6 +146,49 @@ export interface Destinations {
   ): void;
   /** Returns what to submit instead of a delayed message for a topic, so that it is published when it is due. */
   publishLater(submission: Submission, container: string): Submission;
+}
+
+export interface DestinationQuotas {
+  /** Call this before `consume` and `consumeTopic`. Returns null if the selectors of the pair have space for this one. */
+  admitSelector(text: string | null, use?: SelectorUse): DestinationRefusal | null;
+  /** The same before an outcome with annotations of this size. */
+  admitAnnotations(bytes: number): DestinationRefusal | null;
+  /** Returns true if the queue counts towards `autoQueues.countMax`, and a new one could not replace it. */
+  holdsAutomaticPlace(queue: DeclaredQueueView): boolean;
+}
+
+export interface Destinations {
+  readonly subscriptions: Subscriptions;
+  readonly sends: DestinationSends;
+  readonly quotas: DestinationQuotas;
+  readonly virtualTopicOf: VirtualTopics;
+  /**
+   * Proposes to create the queue if it is missing and `autoQueues` allows it. Returns null if a message that is
+   * submitted from now on will find it. Cheap enough for each message of an anonymous link. `from`: the filter of
+   * a virtual topic, which a new queue collects.
+   */
+  ensureQueue(name: string, from?: string): DestinationRefusal | null;
+  /** Finds or creates a queue, for a producer, consumer or browser. It also finds a temporary one: see `ownerOf`. */
+  openQueue(name: string, callbacks: OpenCallbacks, from?: string): void;
+  /**
+   * Creates a temporary queue with a random name. `previous`: the name of one that the client asks to have again; it
+   * gets that if it exists and has this owner. A temporary topic is such a queue that stays empty: its ID is the
+   * topic's, and it records the owner. `isNamed`: the client has chosen the name `previous`, and can use no other.
+   */
+  openTemporary(
+    owner: DestinationOwner,
+    previous: string | null,
+    callbacks: OpenCallbacks,
+    isNamed?: boolean,
+  ): void;
+  /** The owner of a temporary queue; null if there is no such queue. Only the owner may consume. */
+  ownerOf(name: string): DestinationOwner | null;
+  /** Returns the pair time (ms) at which a link last had this subscription. Also for the standby, which knows less. */
+  lastUseOf(queue: DeclaredQueueView): number;
+  /** Deletes a temporary queue or a subscription by the name of its queue, even if it is in use. */
+  remove(name: string, done: () => void): void;
+  /** Deletes a queue that clients have created, if it has no consumers. Its dead letters stay. */
+  removeUnread(name: string, done: (refusal: DestinationRefusal | null) => void): void;
   beginTransaction(terms?: TransactionTerms): Transaction;
   /** Ends a prepared branch, unless that has begun already. At the end, `done` learns if this call has decided it. `session`: as in `Sender`. */
   resolve(branch: PendingBranch, terms: Resolution, done: (isFirst: boolean) => void, session?: object): void;

@@ -16,8 +16,10 @@ export class QueueChanges {
   readonly #pending = new Map<string, Pending>();
   /** Number of queues that are being created, less the idle ones that are being deleted: by origin, and temporary ones also by user. */
   readonly #creating = new Map<string, number>();
+  readonly #onDefined: () => void;
 
-  constructor(context: Pick<ConnectionContext, 'broker' | 'propose'>) {
+  constructor(context: Pick<ConnectionContext, 'broker' | 'propose'>, onDefined: () => void) {
+    this.#onDefined = onDefined;
     this.#context = context;
   }
 
@@ -59,6 +61,7 @@ export class QueueChanges {
     const keys = origin === 'temporary' ? [origin, userKey(queue.terms?.owner?.user ?? null)] : [origin];
     this.#count(keys, added);
     this.#propose(name, { type: 'defineQueue', ...queue }, () => this.#count(keys, -added));
+    this.#onDefined();
   }
 
   /** `op`: deletes the queue of this name, or may do so. */

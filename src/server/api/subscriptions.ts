@@ -49,7 +49,7 @@ export const subscriptionEndpoint = endpoint({
       );
     const selector = parsed?.text ?? null;
     const key = { owner: { container: clientId, user }, name, isGlobal: false };
-    const found = destinations.findSubscription(key);
+    const found = destinations.subscriptions.find(key);
     if (found !== null)
       return found.filter === filter && found.selector === selector && found.isNoLocal === isNoLocal
         ? doneResult({ queue: found.name })
@@ -58,7 +58,7 @@ export const subscriptionEndpoint = endpoint({
     const opened = await withCommitTimeout(
       clock,
       new Promise<string | DestinationRefusal>((resolve) =>
-        destinations.openSubscription(
+        destinations.subscriptions.open(
           { ...key, filter, selector, isNoLocal, isShared: false },
           {
             done: (result) => {

@@ -81,7 +81,7 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     shares: () =>
       sharesOf(queuesOf(broker), (queue) => [
         familyOf(queue.name),
-        Number(destinations.holdsAutomaticPlace(queue)),
+        Number(destinations.quotas.holdsAutomaticPlace(queue)),
       ]),
   }),
   'autoQueues.subscriptionsMax': (sources) =>

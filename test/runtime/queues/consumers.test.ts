@@ -445,11 +445,13 @@ describe('message groups', () => {
     const reader = isDurable
       ? server.receiver(
           server.handle((callbacks) =>
-            destinations.openSubscription({ ...name, ...selection, isShared }, callbacks),
+            destinations.subscriptions.open({ ...name, ...selection, isShared }, callbacks),
           ),
           { credit: 1 },
         )
-      : new Receiver(server, (options) => destinations.consumeTopic(local, options), { credit: 1 });
+      : new Receiver(server, (options) => destinations.subscriptions.consumeTopic(local, options), {
+          credit: 1,
+        });
     server.submit(
       ['a1', 'b1', 'a2'].map((text) => submission('t', text, { amqp: { groupId: text.charAt(0) } })),
     );

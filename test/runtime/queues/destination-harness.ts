@@ -241,7 +241,7 @@ export class DestinationServer {
   submit(submissions: readonly Submission[], sender = SENDER): string[] {
     const outcomes: string[] = [];
     for (const one of submissions)
-      this.destinations.submit(sender, one, (outcome) => outcomes.push(outcomeText(outcome)));
+      this.destinations.sends.submit(sender, one, (outcome) => outcomes.push(outcomeText(outcome)));
     this.commit();
     return outcomes;
   }

@@ -20,11 +20,11 @@ const OWNER = { container: 'shop', user: 'anna' };
 const NAME = { owner: OWNER, name: 'news', isGlobal: false };
 const QUEUE = 'subscription#shop#news';
 
-type Request = Partial<Parameters<Destinations['openSubscription']>[0]>;
+type Request = Partial<Parameters<Destinations['subscriptions']['open']>[0]>;
 const subscribing =
   (server: DestinationServer, more: Request = {}) =>
   (callbacks: OpenCallbacks) =>
-    server.destinations.openSubscription(
+    server.destinations.subscriptions.open(
       { ...NAME, filter: 't/#', selector: null, isNoLocal: false, isShared: false, ...more },
       callbacks,
     );
@@ -116,7 +116,8 @@ describe('automatic queues', () => {
     const server = await DestinationServer.start({ autoQueues: { deleteAfter: 60 } });
     server.handle('q').release();
     await server.run(59_000);
-    if (when === 'before') server.destinations.submit(SENDER, submission('$queue/q', 'm'), () => undefined);
+    if (when === 'before')
+      server.destinations.sends.submit(SENDER, submission('$queue/q', 'm'), () => undefined);
     await server.clock.run(1000);
     expect(server.serving.proposals.ops.at(-1)).toBe('endIdleQueue');
     if (when === 'after') server.send('q', ['m']);
@@ -162,7 +163,7 @@ describe('durable subscriptions', () => {
       other,
     );
     const handle = server.handle(subscribing(server, selection));
-    expect(server.destinations.findSubscription(NAME)).toEqual({
+    expect(server.destinations.subscriptions.find(NAME)).toEqual({
       askedAs: null,
       name: QUEUE,
       filter: 't/#',
@@ -183,7 +184,7 @@ describe('durable subscriptions', () => {
     const open = (more: Request): string | null => refusalOf(server.opened(subscribing(server, more)));
     const unsubscribe = (): string | null => {
       let result: string | null = 'no answer';
-      server.destinations.unsubscribe(NAME, (refusal) => (result = refusalOf(refusal)));
+      server.destinations.subscriptions.unsubscribe(NAME, (refusal) => (result = refusalOf(refusal)));
       server.commit();
       return result;
     };
@@ -227,7 +228,7 @@ describe('durable subscriptions', () => {
         onDeleted: () => undefined,
       });
     server.commit();
-    expect([results, server.destinations.findSubscription(NAME)?.filter]).toEqual([[null, 'inUse'], 'a']);
+    expect([results, server.destinations.subscriptions.find(NAME)?.filter]).toEqual([[null, 'inUse'], 'a']);
   });
 
   test('outlast the expiry of MQTT sessions', async () => {
@@ -294,7 +295,7 @@ test('a temporary queue returns to its owner after a failover, and ends 60 s aft
 describe('consumers of a topic', () => {
   const consume = (
     server: DestinationServer,
-    more: Partial<Parameters<Destinations['consumeTopic']>[0]> = {},
+    more: Partial<Parameters<Destinations['subscriptions']['consumeTopic']>[0]> = {},
   ): Receiver => {
     const selection = {
       filter: 't/+',
@@ -304,7 +305,11 @@ describe('consumers of a topic', () => {
       sharedAs: null,
       ...more,
     };
-    return new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
+    return new Receiver(
+      server,
+      (options) => server.destinations.subscriptions.consumeTopic(selection, options),
+      {},
+    );
   };
 
   test('each get a copy by their selector and no-local, even without the journal', async () => {

@@ -14,7 +14,7 @@ const LONG = 'a'.repeat(60_000);
 
 const subscribe = (server: DestinationServer, name: string, selector: string): QueueHandle =>
   server.handle((callbacks) =>
-    server.destinations.openSubscription(
+    server.destinations.subscriptions.open(
       {
         ...{ owner: { container: 'c', user: null }, name, isGlobal: false },
         ...{ filter: 't', selector, isNoLocal: false, isShared: false },
@@ -27,7 +27,7 @@ const topicReceiver = (server: DestinationServer, selector: string): Receiver =>
   new Receiver(
     server,
     (options) =>
-      server.destinations.consumeTopic(
+      server.destinations.subscriptions.consumeTopic(
         { filter: 't', selector, isNoLocal: false, container: 'c', sharedAs: null },
         options,
       ),
@@ -136,7 +136,7 @@ test('the selectors of all consumers and subscriptions have a total size, even a
   const selector = `p = '${'a'.repeat(3_974)}'`;
   const admitted = (): number => {
     let count = 0;
-    for (; count < 2_000 && server.destinations.admitSelector(selector) === null; count += 1)
+    for (; count < 2_000 && server.destinations.quotas.admitSelector(selector) === null; count += 1)
       if (count % 2 === 0) server.receiver('q', { selector });
       else topicReceiver(server, selector);
     return count;
@@ -157,7 +157,8 @@ test(
   async () => {
     const server = await DestinationServer.start();
     const annotations = Buffer.alloc(LIMITS.annotationsBytes);
-    const isAdmitted = (): boolean => server.destinations.admitAnnotations(annotations.length) === null;
+    const isAdmitted = (): boolean =>
+      server.destinations.quotas.admitAnnotations(annotations.length) === null;
     server.send('q', numbered(8_200));
     const first = server.receiver('q', { credit: 8_200 });
     await server.run(0);

@@ -126,7 +126,11 @@ describe('a transaction', () => {
     for (const text of numbered(501)) transaction.send(submission('t', text));
     const selection = { filter: 't', selector: 'FALSE', isNoLocal: false, container: 'c', sharedAs: null };
     for (let n = 0; n < 1000; n += 1)
-      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
+      new Receiver(
+        server,
+        (options) => server.destinations.subscriptions.consumeTopic(selection, options),
+        {},
+      );
     expect(server.commitTransaction(transaction)).toBe('copies');
   });
 
@@ -139,7 +143,11 @@ describe('a transaction', () => {
     transaction.commit(SENDER, done, { waitMs: 1_000 });
     const selection = { filter: 't', selector: 'FALSE', isNoLocal: false, container: 'c', sharedAs: null };
     for (let n = 0; n < 1000; n += 1)
-      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {});
+      new Receiver(
+        server,
+        (options) => server.destinations.subscriptions.consumeTopic(selection, options),
+        {},
+      );
     server.commit({ type: 'purgeQueue', queue: server.broker.queues.get('B').opId });
     await server.run(100);
     expect(done.mock.calls).toMatchObject([[{ why: 'copies' }]]);
@@ -164,7 +172,11 @@ describe('a transaction', () => {
     const selection = { filter: 't', selector: null, isNoLocal: false, container: 'c', sharedAs: null };
     const [reader, topic] = [
       server.receiver('A'),
-      new Receiver(server, (options) => server.destinations.consumeTopic(selection, options), {}),
+      new Receiver(
+        server,
+        (options) => server.destinations.subscriptions.consumeTopic(selection, options),
+        {},
+      ),
     ];
     server.commit(publish('t', 'news'));
     const transaction = server.destinations.beginTransaction();

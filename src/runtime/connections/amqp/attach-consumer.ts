@@ -97,7 +97,7 @@ function consumerRequest(
 function resumeSubscription(link: OutgoingLink<Sent>, deps: ConsumerDeps): void {
   const { host } = deps;
   const subscription = subscriptionOf(link, sharingIn(link.attach.desired), true, deps);
-  const stored = host.context.destinations().findSubscription(subscription);
+  const stored = host.context.destinations().subscriptions.find(subscription);
   if (stored === null)
     return link.close(errorOf(notFound(`there is no durable subscription ${quoted(subscription.name)}`)));
   const destination = topicAt(stored.filter);

@@ -291,7 +291,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     sizesOfAdded.set(added, size);
     let why = ANNOTATIONS_TOO_LONG;
     if (size <= LIMITS.annotationsBytes) {
-      const refused = this.#host.context.destinations().admitAnnotations(size + (stored?.length ?? 0));
+      const refused = this.#host.context.destinations().quotas.admitAnnotations(size + (stored?.length ?? 0));
       const merged = refused === null ? mergeAnnotations(stored, added) : null;
       if (merged !== null && merged.length <= LIMITS.annotationsBytes) return ownCopy(merged);
       if (refused !== null) why = refused.text;

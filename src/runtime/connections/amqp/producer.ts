@@ -172,7 +172,7 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
   retry(): void {
     const { context } = this.#host;
     const blocked = this.#blocked;
-    if (blocked !== null && !context.isDiskFull() && !context.destinations().isFull(blocked.queue)) {
+    if (blocked !== null && !context.isDiskFull() && !context.destinations().sends.isFull(blocked.queue)) {
       this.#unblock();
       this.#receive(blocked.delivery, blocked.sentAt);
     }
@@ -250,7 +250,7 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
     if (this.#rules.passTransient(submission, delivery.isSettled)) return this.#settle(delivery, null);
     if (context.isDiskFull()) return this.#settle(delivery, DISK_FULL);
     const sender = host.senderIn(this.#session);
-    const full = this.#lateRefusal ?? context.destinations().whyFull(sender, submission);
+    const full = this.#lateRefusal ?? context.destinations().sends.whyFull(sender, submission);
     // A refusal that ends the link must follow the outcomes of earlier messages.
     const mayRefuseNow =
       this.#lateRefusal === null && (this.#uncommitted === 0 || this.link.survivesRejectionOf(delivery));
@@ -267,7 +267,7 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
       else this.#settle(delivery, submitRefusal(outcome));
       this.#answerDetachIfIdle();
     };
-    if (full === null) context.destinations().submit(sender, submission, done, delivery);
+    if (full === null) context.destinations().sends.submit(sender, submission, done, delivery);
     else context.propose({ type: 'barrier' }, () => done(full));
   }
 
@@ -288,7 +288,8 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
       this.link.takesMessages &&
       kindOfAddress(full.address) === 'queue' &&
       // Consumers may have made space since the refusal.
-      (context.destinations().isFull(queue) || context.destinations().whyFull(sender, submission) === null) &&
+      (context.destinations().sends.isFull(queue) ||
+        context.destinations().sends.whyFull(sender, submission) === null) &&
       context.broker.submissions.canEverFit({ sender, sends: [submission] });
     const { length } = delivery.payload;
     if (!mayWait || (context.memory.whyNotWait(length) ?? budget.take(length)) !== null)

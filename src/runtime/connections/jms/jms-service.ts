@@ -164,7 +164,7 @@ export class JmsService implements Protocol {
           'LS_ACCESS_UNSUBSCRIBED',
           accessErrors.LS_ACCESS_UNSUBSCRIBED(describeClient(user, clientId), filter),
         );
-        destinations().suspend(queue);
+        destinations().subscriptions.suspend(queue);
       }
       yield 1;
     }

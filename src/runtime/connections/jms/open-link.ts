@@ -103,7 +103,7 @@ export function readSelector(
   // The selector that a durable subscription has stays valid.
   const isStored =
     subscription?.isDurable === true &&
-    context.destinations().findSubscription(subscription)?.selector === text;
+    context.destinations().subscriptions.find(subscription)?.selector === text;
   const parsed = (isStored ? parseSelector : checkSelector)(text, isQueue(destination) ? 'queue' : 'revised');
   if ('why' in parsed) return new Refusal(parsed.code, 'invalid', parsed.why);
   if (parsed.mistake) addressing.warn(`a selector for ${quoted(address)}`, parsed.mistake.why);
@@ -137,10 +137,10 @@ export function consume(
   };
   const destinations = client.context.destinations();
   const member =
-    destinations.admitSelector(selector, isQueue(destination) ? 'queue' : 'revised') ??
+    destinations.quotas.admitSelector(selector, isQueue(destination) ? 'queue' : 'revised') ??
     (isQueue(destination) && node.handle !== null
       ? node.handle.consume(consumer.options, selector)
-      : destinations.consumeTopic(selection, consumer.options));
+      : destinations.subscriptions.consumeTopic(selection, consumer.options));
   if (!('refusal' in member)) return consumer.start(member, selector);
   opening.refuse(destinationRefusal(member));
   return false;
@@ -154,13 +154,13 @@ function subscribe(
 ): void {
   const destinations = client.context.destinations();
   // All users share a global subscription, and another topic would empty it.
-  const stored = destinations.findSubscription(subscription);
+  const stored = destinations.subscriptions.find(subscription);
   const denied = stored === null ? null : client.addressing.checkStored(stored.filter);
   // The owner may move its own subscription to a topic that the rules allow.
   const mayMove =
     denied?.code === 'LS_AMQP_DENIED' && !subscription.isGlobal && stored?.filter !== destination.address;
   if (denied !== null && !mayMove) return opening.refuse(denied);
-  destinations.openSubscription(
+  destinations.subscriptions.open(
     { ...subscription, filter: destination.address, selector, isNoLocal },
     callbacksFor(client, opening, (handle) => {
       const consumer = create({ destination, handle, subscription });
@@ -175,8 +175,11 @@ export function unsubscribe(
   name: SubscriptionName,
   done: (refused: Refusal | null) => void,
 ): void {
-  const stored = context.destinations().findSubscription(name);
+  const stored = context.destinations().subscriptions.find(name);
   const denied = stored && addressing.checkStored(stored.filter);
   if (denied !== null) done(denied);
-  else context.destinations().unsubscribe(name, (refused) => done(refused && destinationRefusal(refused)));
+  else
+    context
+      .destinations()
+      .subscriptions.unsubscribe(name, (refused) => done(refused && destinationRefusal(refused)));
 }

@@ -328,7 +328,7 @@ export class SendQueue implements Waiter {
     const [first] = sends;
     if (first === undefined)
       return context.propose({ type: 'barrier' }, () => done({ type: 'accepted', duplicates: 0 }));
-    if (sends.length === 1) return context.destinations().submit(sender, first, done);
+    if (sends.length === 1) return context.destinations().sends.submit(sender, first, done);
     const batch = context.destinations().beginTransaction();
     for (const send of sends) batch.send(send);
     batch.commit(sender, done);

@@ -172,7 +172,7 @@ export class SendRules {
       destination,
     );
     return isDelayedTopic && !(admitted instanceof Refusal)
-      ? context.destinations().publishLater(admitted, owner.container)
+      ? context.destinations().sends.publishLater(admitted, owner.container)
       : admitted;
   }
 
@@ -198,7 +198,7 @@ export class SendRules {
         content.header?.isDurable === false &&
         content.address.startsWith(QUEUES) &&
         duplicateId?.kind !== 'explicit' &&
-        context.destinations().deliverDirect(sender, submission)
+        context.destinations().sends.deliverDirect(sender, submission)
       );
     if (content.qos !== 0 || duplicateId !== null) return false;
     context.broker.publishTransient(content, null, owner.container);

@@ -29,7 +29,7 @@ export function annotationsFor(cause: Cause, destinations: Destinations): Uint8A
   const half = CAUSE_LENGTH_MAX / 2;
   const kept = text.length > CAUSE_LENGTH_MAX ? `${text.slice(0, half)}...${text.slice(-half)}` : text;
   const bytes = mergeAnnotations(null, new Map([[CAUSE_ANNOTATION, kept]]));
-  return bytes !== null && destinations.admitAnnotations(bytes.length) === null ? bytes : undefined;
+  return bytes !== null && destinations.quotas.admitAnnotations(bytes.length) === null ? bytes : undefined;
 }
 
 export const causeIn = (annotations: Uint8Array | null) =>

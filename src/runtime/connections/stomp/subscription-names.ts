@@ -46,7 +46,7 @@ export function subscriptionIn(
 function nameForTopic(client: JmsClient, id: string, plain: string, filter: string | null): string {
   const { owner, context } = client;
   const isGlobal = client.terms.clientId === '';
-  const find = (name: string) => context.destinations().findSubscription({ owner, name, isGlobal });
+  const find = (name: string) => context.destinations().subscriptions.find({ owner, name, isGlobal });
   const filterOf = (name: string) => find(name)?.filter;
   const earlier = (find(id)?.askedAs ?? plain) === plain ? id : plain;
   if (filter === null) {

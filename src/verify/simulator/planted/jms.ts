@@ -4,7 +4,7 @@ import type { Destinations } from '../../../runtime/connections/index.ts';
 import type { Plant } from '../pair/plant.ts';
 
 /** Replaces one method of a server's destinations. */
-export const withMethod = <K extends keyof Destinations>(
+export const withMethod = <K extends 'openQueue' | 'openTemporary' | 'beginTransaction'>(
   name: K,
   replace: (real: Destinations[K], destinations: Destinations) => Destinations[K],
 ): Plant => ({
@@ -13,15 +13,20 @@ export const withMethod = <K extends keyof Destinations>(
   },
 });
 
+type Submit = Destinations['sends']['submit'];
+
+export const withSubmit = (replace: (real: Submit) => Submit): Plant => ({
+  opened: ({ destinations: { sends } }) => void (sends.submit = replace(sends.submit.bind(sends))),
+});
+
 export const acceptedBeforeCommit = (): Plant =>
-  withMethod('submit', (submit) => (sender, submission, done) => {
+  withSubmit((submit) => (sender, submission, done) => {
     submit(sender, submission, () => undefined);
     done({ type: 'accepted', duplicates: 0 });
   });
 
 export const resendStoredAgain = (): Plant =>
-  withMethod(
-    'submit',
+  withSubmit(
     (submit) =>
       (sender, { content }, done) =>
         submit(sender, { content, duplicateId: null }, done),
@@ -76,7 +81,11 @@ export const sentBeforeCommit = (): Plant =>
   withMethod('beginTransaction', (begin, destinations) => (terms) => {
     const transaction = begin(terms);
     transaction.send = (submission) =>
-      destinations.submit({ container: 'planted', connection: 0, window: 1 }, submission, () => undefined);
+      destinations.sends.submit(
+        { container: 'planted', connection: 0, window: 1 },
+        submission,
+        () => undefined,
+      );
     return transaction;
   });
 

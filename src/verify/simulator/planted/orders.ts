@@ -4,7 +4,7 @@ import type { ServerCore } from '../../../runtime/server/index.ts';
 import { textOfStored } from '../jms/message-bytes.ts';
 import { ORDERS, POSTPONED } from '../orders/order-log.ts';
 import type { Plant } from '../pair/plant.ts';
-import { withConsumers, withMethod } from './jms.ts';
+import { withConsumers, withSubmit } from './jms.ts';
 
 export const prefetchedCounted = (): Plant =>
   withConsumers((consumer) => {
@@ -49,7 +49,7 @@ const afterTakeover = (opOf: (server: ServerCore) => Op | null): Plant => ({
 });
 
 export const sentOnTakenForResend = (): Plant =>
-  withMethod('submit', (submit) => {
+  withSubmit((submit) => {
     const seen = new Set<string>();
     return (sender, submission, done) => {
       const { address, payload } = submission.content;

@@ -441,9 +441,9 @@ test('a client is read again if its queue is deleted while its detach waits for 
   const client = await pair.connect();
   const link = await client.sender('queue://q');
   const { destinations, replication } = pair.server;
-  const submit = destinations.submit.bind(destinations);
+  const submit = destinations.sends.submit.bind(destinations.sends);
   // The deletion has an entry of its own, just before the message.
-  destinations.submit = (...terms) => {
+  destinations.sends.submit = (...terms) => {
     replication.pipeline.propose({ type: 'endQueue', name: 'q' }, () =>
       pair.clock.after(1, () => submit(...terms)),
     );
