@@ -92,7 +92,10 @@ export const QUEUE_SETTINGS = {
   ),
   redeliveryImmediate: setting(
     'Retries before the first delay',
-    count(3, 'With redeliveryDelay: number of retries that do not wait.', { min: 0, max: 65_535 }),
+    count(1, 'With redeliveryDelay: number of retries that do not wait. A rejected message always waits.', {
+      min: 0,
+      max: 65_535,
+    }),
   ),
   redeliveryMultiplier: setting('Factor for each further delay', {
     ...count(2, 'With redeliveryDelay: each further delay is this many times as long.', { min: 1, max: 100 }),

@@ -138,6 +138,13 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'before',
+    condition: 'a failed message needs several retries without a pause',
+    todo: 'Write `redeliveryImmediate: 3` for `"*"` in `queueSettings` of both profiles. A message now [waits from its second failure on](../QUEUES.md#redelivery). OpenWire consumers had 7 such retries.',
+    concerns: (facts) =>
+      hasQueues(facts) && !isSetIn(facts.profile, ['queueSettings', '*', 'redeliveryImmediate']),
+  },
+  {
+    when: 'before',
     condition: 'non-persistent messages must survive a takeover',
     todo: 'Write `directDelivery: false` for `"*"` in `queueSettings` of both profiles. **They now go to a waiting consumer without being stored.**',
     concerns: getsDefault('queueSettings.*.directDelivery', hasJms),

@@ -27,13 +27,14 @@ export const NEW_DEFAULTS = [
   'mqtt.queueWhenFull',
 ];
 const NEW_FORWARD_DEFAULTS = ['sizeMax', 'full'];
-const NEW_QUEUE_DEFAULTS = ['redeliveryDelay', 'directDelivery'];
+const LEVEL_DEFAULTS = ['redeliveryDelay', 'directDelivery'];
+const NEW_QUEUE_DEFAULTS = [...LEVEL_DEFAULTS, 'redeliveryImmediate'];
 
 /** The last release refuses a profile with this value. */
 const isNewValue = (key: string, value: unknown): boolean =>
   key === 'access.anonymous' && value === 'loopback';
 
-/** Only the last release has this key. At level 1, it adds `NEW_QUEUE_DEFAULTS` to the pattern `*` of `queueSettings`. */
+/** Only the last release has this key. At level 1, it adds `LEVEL_DEFAULTS` to the pattern `*` of `queueSettings`. */
 export const LEVEL_KEY = 'compatibilityLevel';
 
 /** `level`: the other server's digest of `LEVEL_KEY`, once it has sent it. */
@@ -48,7 +49,7 @@ export function isComparable(key: ProfileKey, snapshot: ProfileSnapshot, level: 
     );
   const hasNoLevel = level === digestOf(key, [{ path: [LEVEL_KEY], value: 0 }]);
   if (key.key === 'queueSettings')
-    return hasNoLevel || NEW_QUEUE_DEFAULTS.every((name) => isWritten('queueSettings', '*', name));
+    return hasNoLevel || LEVEL_DEFAULTS.every((name) => isWritten('queueSettings', '*', name));
   if (key.key !== 'queues' || Object.keys(snapshot.profile.queueSettings).length > 0) return true;
   // Without patterns, a value that is the default is no leaf. At level 1, the other server always has one.
   const written = leavesOf(snapshot, key, true);

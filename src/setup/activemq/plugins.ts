@@ -27,6 +27,14 @@ function importRedelivery(context: ImportContext, plugin: Element): void {
     );
   };
   plugin.remark('translated', 'when a client gives up on a message, its queue retries it');
+  plugin.remark(
+    'differs',
+    'the delays also apply to a message that returns because its worker was killed or its consumer has closed, from the second time on. ActiveMQ redelivers that at once. Raise redeliveryImmediate to allow more such retries',
+  );
+  plugin.remark(
+    'differs',
+    'a STOMP NACK is an ordinary failure, so its first retry is immediate, and failuresMax limits the attempts. For the attempts and delays of ActiveMQ, send requeue:false with the NACK',
+  );
   for (const policy of policies('defaultEntry')) add(policy, ['*']);
   const entries = [...policies('redeliveryPolicyEntries'), ...policies('entries')];
   const named = entries.flatMap((policy) => (patternsOf(policy) ?? [null]).map((one) => ({ policy, one })));
@@ -36,8 +44,14 @@ function importRedelivery(context: ImportContext, plugin: Element): void {
     const patterns = one?.kind === 'queue' ? queuePatternsOf(one.name) : null;
     const count = new Set([...Object.keys(context.sections['queueSettings'] ?? {}), ...(patterns ?? [])])
       .size;
-    if (patterns !== null && count <= profileOptions.queueSettings.countMax) add(policy, patterns);
-    else
+    if (patterns !== null && count <= profileOptions.queueSettings.countMax) {
+      add(policy, patterns);
+      if (one?.name.includes('*'))
+        policy.remark(
+          'differs',
+          `${one.name} also gives these retries to longer names, because a * in queueSettings matches dots too. Add a pattern for those queues`,
+        );
+    } else
       policy.close(
         'differs',
         `${one?.name ?? 'its destination'} has the retries of all queues, because queueSettings can't hold this pattern. For a topic, add subscription#<client ID>#<name>`,
@@ -70,7 +84,6 @@ function backoffOf(policy: Element) {
   return {
     rejectedRetries: retries,
     failuresMax: written < 0 ? 0 : Math.max(failuresMax.default, retries + 1),
-    redeliveryImmediate: 0,
     redeliveryDelay: profileTimeText(delay),
     redeliveryMultiplier: Math.min(
       Math.max(Math.ceil(multiplier * 1000) / 1000, 1),

@@ -24,13 +24,13 @@ const OF_ALL = ['store.whenSlow', 'mqtt.queueWhenFull', 'access.jmsxUserId'];
 
 test.each([
   ['', [...OF_ALL, 'Rename']],
-  ['queues: { orders: {} }', [...OF_ALL, 'admin.previews', 'redeliveryDelay']],
-  [AMQP, [...OF_ALL, 'admin.previews', 'redeliveryDelay', 'directDelivery']],
+  ['queues: { orders: {} }', [...OF_ALL, 'admin.previews', 'redeliveryDelay', 'redeliveryImmediate']],
+  [AMQP, [...OF_ALL, 'admin.previews', 'redeliveryDelay', 'redeliveryImmediate', 'directDelivery']],
   [
-    `${AMQP}admin: { previews: show }\nqueueSettings: { "*": { redeliveryDelay: 0, directDelivery: false } }`,
+    `${AMQP}admin: { previews: show }\nqueueSettings: { "*": { redeliveryDelay: 0, redeliveryImmediate: 3, directDelivery: false } }`,
     OF_ALL,
   ],
-  [`${AMQP}compatibilityLevel: 1`, ['mqtt.queueWhenFull']],
+  [`${AMQP}compatibilityLevel: 1`, ['mqtt.queueWhenFull', 'redeliveryImmediate']],
   [
     'compatibilityLevel: 1\nlisteners: { stomp: { enabled: auto } }',
     ['mqtt.queueWhenFull', 'true', 'Rename'],

@@ -53,7 +53,7 @@ describe('outcomes', () => {
   ] as const)(
     'after two consumers that end %s, the next gets %j, and after a failover %j',
     async (end, next, later) => {
-      const server = await DestinationServer.start();
+      const server = await DestinationServer.start(WITHOUT_BACKOFF);
       server.send('q', numbered(2));
       for (const _ of [1, 2]) server.receiver('q').close(end);
       expect(server.receiver('q').texts()).toEqual(next);

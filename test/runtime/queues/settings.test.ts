@@ -107,13 +107,13 @@ test.each([
   expect([values[key], sources[key]]).toEqual([value, source]);
 });
 
-test('the default backoff retries three times at once, and then for more than ten minutes', () => {
+test('the default backoff retries once without a pause, and then for more than ten minutes', () => {
   const { settings, terms } = resolverWith({}).resolve(automaticQueue('q'));
   const { immediate, delayMs, multiplier, delayMaxMs } = required(terms?.redelivery, 'backoff');
   const waits = Array.from({ length: settings.failuresMax - 1 - immediate }, (_, n) =>
     Math.min(delayMs * multiplier ** n, delayMaxMs),
   );
-  expect(immediate).toBe(3);
+  expect(immediate).toBe(1);
   expect(waits.reduce((sum, ms) => sum + ms)).toBeGreaterThan(600_000);
 });
 

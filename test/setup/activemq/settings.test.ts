@@ -247,14 +247,14 @@ test.each([
 });
 
 test.each([
-  ['', [6, 20, 0, '1 s', 1, '1 s']],
+  ['', [6, 20, '1 s', 1, '1 s']],
   [
     'maximumRedeliveries="-1" initialRedeliveryDelay="5000" redeliveryDelay="10000"',
-    [65_535, 0, 0, '5 s', 2, '10 s'],
+    [65_535, 0, '5 s', 2, '10 s'],
   ],
   [
     'maximumRedeliveries="30" useExponentialBackOff="true" maximumRedeliveryDelay="60000"',
-    [30, 31, 0, '1 s', 5, '1 min'],
+    [30, 31, '1 s', 5, '1 min'],
   ],
 ])('the redelivery policy "%s" becomes a backoff', async (attributes, values) => {
   const { sections, unknown } =
@@ -268,6 +268,15 @@ test.each([
     '',
   ]);
   expect(await refusedKeys('queueSettings', patterns)).toEqual([]);
+});
+
+test('the report says how the retries differ for a killed worker, a NACK and a pattern', async () => {
+  const { differences } =
+    await imported(`<plugins><redeliveryPlugin><redeliveryPolicyMap><redeliveryPolicyMap>
+    <redeliveryPolicyEntries><redeliveryPolicy queue="orders.*"/></redeliveryPolicyEntries>
+    </redeliveryPolicyMap></redeliveryPolicyMap></redeliveryPlugin></plugins>`);
+  for (const part of ['worker was killed', 'NACK', 'orders.* also gives'])
+    expect(differences).toContain(part);
 });
 
 test.each([

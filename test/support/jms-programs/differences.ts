@@ -134,8 +134,8 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'silent',
-    what: 'If consumers close again and again without acknowledging a message, pauses follow from the eighth failure on. The twentieth makes a dead letter',
-    why: "A queue has [its own delays and limit](../QUEUES.md#redelivery), which matter if the client's limit is higher. `failuresMax: 0` and `redeliveryDelay: 0` turn them off",
+    what: 'If consumers close again and again without acknowledging a message, pauses follow from the second failure on. The twentieth makes a dead letter',
+    why: 'A queue has [its own delays and limit](../QUEUES.md#redelivery), so that a short outage makes no dead letters. `failuresMax: 0` and `redeliveryDelay: 0` turn them off',
   },
   {
     kind: 'silent',

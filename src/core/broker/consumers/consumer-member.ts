@@ -44,7 +44,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   readonly clientId: string;
   readonly isDurable = false;
   readonly isExclusive: boolean;
-  readonly ownAttempts: number;
+  readonly expectsOrder: boolean;
   readonly groupDeliveries = new MemberDeliveries();
   /** Messages for a browser, and presettled ones whose removal is committed. */
   readonly pendingQos0: TransientDelivery[] = [];
@@ -63,7 +63,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
   constructor(options: ConsumerOptions, selector: Selector | null, membership: Membership) {
     this.clientId = options.clientId;
     this.isExclusive = options.isExclusive ?? false;
-    this.ownAttempts = options.ownAttempts ?? 0;
+    this.expectsOrder = options.expectsOrder ?? false;
     this.#options = options;
     this.#membership = membership;
     const memory = (this.#memory = options.memory ?? fixedMemory());

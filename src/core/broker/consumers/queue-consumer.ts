@@ -22,11 +22,8 @@ export type ConsumerOptions = Readonly<{
   mode: 'acknowledge' | 'presettled' | 'browse';
   /** True if the queue can have no other consumer meanwhile, so that its message groups need not be remembered. */
   isExclusive?: boolean;
-  /**
-   * Number of attempts that the client makes by itself, with its own pauses. No backoff follows them. In a later backoff,
-   * the queue keeps its order as long as it has only one consumer.
-   */
-  ownAttempts?: number;
+  /** True if no message may pass one that it has failed on, as long as the queue has only one consumer. */
+  expectsOrder?: boolean;
   /** See `Consumer`. */
   isSingleActive?: boolean;
   obeysPrefetchMax?: boolean;

@@ -7,10 +7,14 @@ import type { DispatchQueue } from './dispatch-queue.ts';
 import type { QueuePolicy } from './queue-policy.ts';
 import type { RequeuedDelivery, UnackedDelivery } from './unacked-deliveries.ts';
 
-/** Returns how long a message waits after it has failed this often; undefined if it does not. `ownAttempts`: see `ConsumerOptions`. */
-export function backoffMs(policy: QueuePolicy, failures: number, ownAttempts = 0): number | undefined {
-  const { redeliveryImmediate, redeliveryDelay, redeliveryMultiplier, redeliveryDelayMax } = policy;
-  const waits = failures - Math.max(redeliveryImmediate, ownAttempts);
+/** Returns how long a message waits after it has failed this often; undefined if it does not. */
+export function backoffMs(
+  policy: QueuePolicy,
+  failures: number,
+  immediate = policy.redeliveryImmediate,
+): number | undefined {
+  const { redeliveryDelay, redeliveryMultiplier, redeliveryDelayMax } = policy;
+  const waits = failures - immediate;
   if (waits <= 0 || redeliveryDelay === 0) return undefined;
   return Math.round(Math.min(redeliveryDelay * redeliveryMultiplier ** (waits - 1), redeliveryDelayMax));
 }

@@ -30,6 +30,12 @@ const REFUSED = { immediate: 3, delayMs: 2_000 } as const;
 const EXTRA_ATTEMPTS: Readonly<Record<LostConsumer, number>> = { only: 0, first: 1, later: 5 };
 const EXTRA_DELAY_MS = 2_000;
 
+/** See `ConsumerOptions.expectsOrder`. Other messages pass one that waits for longer. */
+const ORDERED_WAIT_MS_MAX = 60_000;
+
+/** How a message has come back: a consumer has reported a failure or has rejected it, or the consumer is lost. */
+type Return = 'failed' | 'rejected' | 'lost';
+
 export interface DropContext {
   /** See `GroupDispatch`. */
   isCommitAwaited: boolean;
@@ -111,7 +117,7 @@ export class Settlements {
       const { source, number } = unacked;
       if (kind === 'final' || source.failuresOf(number) >= this.#group.policy.rejectedRetries)
         this.#failures.add(number, { why, isCounted: true, isFinal: true });
-      else if (!this.#reportFailure(unacked, why)) return unacked.requeue(true);
+      else if (!this.#reportFailure(unacked, why, 'rejected')) return unacked.requeue(true);
       unacked.advance('leaving');
     });
   }
@@ -155,7 +161,7 @@ export class Settlements {
     const last = failed.filter(
       (unacked) =>
         !this.#grantExtraAttempt(unacked, which) &&
-        this.#reportFailure(unacked, 'the connections of its readers were lost'),
+        this.#reportFailure(unacked, 'the connections of its readers were lost', 'lost'),
     );
     // The program may have died of a later message, before its acknowledgements were sent.
     for (const unacked of failed)
@@ -222,10 +228,10 @@ export class Settlements {
   }
 
   /** Tries the message alone from now on, if its next failure is its last or makes it wait. Returns false if nothing changes. */
-  #suspect(unacked: UnackedDelivery, ownAttempts = 0): boolean {
+  #suspect(unacked: UnackedDelivery): boolean {
     const { source, number } = unacked;
     if (!unacked.isQueued || source.isSuspect(number)) return false;
-    const wouldWait = backoffMs(this.#group.policy, source.failuresOf(number) + 1, ownAttempts) !== undefined;
+    const wouldWait = backoffMs(this.#group.policy, source.failuresOf(number) + 1) !== undefined;
     if (!wouldWait && !this.#hasOneAttemptLeft(unacked)) return false;
     source.markSuspect(number);
     return true;
@@ -244,34 +250,37 @@ export class Settlements {
   /** Returns the same as `#reportFailure`. */
   #onFailure(unacked: UnackedDelivery, why: string, fault: Fault): boolean {
     const { source, number } = unacked;
-    const { ownAttempts } = unacked.member;
     if (fault === 'own' || fault === 'shared') source.markSeen(number);
-    if (fault === 'own') return this.#reportFailure(unacked, why, ownAttempts);
+    if (fault === 'own') return this.#reportFailure(unacked, why, 'failed');
     if (fault === 'none' || fault === 'refused') {
       if (fault === 'refused') source.refusal = { number, why };
       if (source.countRefusal(number) > REFUSED.immediate) source.postpone(number, REFUSED.delayMs);
       return false;
     }
-    if (this.#suspect(unacked, ownAttempts)) return false;
-    if (this.#reportFailure(unacked, why, ownAttempts)) return true;
-    this.#suspect(unacked, ownAttempts);
+    if (this.#suspect(unacked)) return false;
+    if (this.#reportFailure(unacked, why, 'failed')) return true;
+    // A single rollback does not split up a batch.
+    if (source.failuresOf(number) > 1 || this.#hasOneAttemptLeft(unacked)) this.#suspect(unacked);
     return false;
   }
 
   /** Returns true if the message has failed for the last time. It then stays unacked until it is a dead letter. */
-  #reportFailure(unacked: UnackedDelivery, why: string, ownAttempts = 0): boolean {
+  #reportFailure(unacked: UnackedDelivery, why: string, how: Return): boolean {
     const { source, number } = unacked;
     if (!unacked.isQueued || !source.isScheduled) return false;
     const isFinal = this.#hasOneAttemptLeft(unacked);
     const { declared, policy } = this.#group;
-    const delayMs = isFinal ? undefined : backoffMs(policy, source.failuresOf(number) + 1, ownAttempts);
+    // A client that gives up has made its own immediate retries.
+    const immediate = how === 'rejected' ? 0 : policy.redeliveryImmediate;
+    const delayMs = isFinal ? undefined : backoffMs(policy, source.failuresOf(number) + 1, immediate);
     // Such a message stops no queue. It keeps its position, and gets a count when earlier ones have left.
     if (!isFinal && delayMs === undefined && source.skipFailure(number, this.#context.failedMax))
       return false;
     source.countFailure(number);
     if (declared !== null) {
       if (delayMs !== undefined) source.postpone(number, delayMs);
-      if (delayMs !== undefined && ownAttempts > 0) source.waiting?.retries.add(number);
+      if (how === 'failed' && unacked.member.expectsOrder && (delayMs ?? Infinity) <= ORDERED_WAIT_MS_MAX)
+        source.waiting?.retries.add(number);
       this.#failures.add(number, { why, isCounted: true, isFinal, delayMs });
       return isFinal;
     }

@@ -23,7 +23,7 @@ export interface GroupMember {
   readonly isDurable: boolean;
   /** See `ConsumerOptions`. */
   readonly isExclusive?: boolean;
-  readonly ownAttempts?: number;
+  readonly expectsOrder?: boolean;
   /** The connection that receives the messages; null if there is none. */
   consumer: Consumer | null;
   /** The messages it has; null if it was never in a group. */

@@ -13,7 +13,7 @@ export const NONE_WAITING: BackoffState = { count: 0, heldBack: 0, dueAt: Infini
 
 export class WaitingMessages implements BackoffState {
   heldBack = 0;
-  /** Those that a client with its own retries has given back. See `ConsumerOptions.ownAttempts`. */
+  /** Those that no message may pass while the queue has one consumer. See `ConsumerOptions.expectsOrder`. */
   readonly retries = new Set<number>();
   readonly #byNumber = new Map<number, Wait>();
   /** A binary heap with the earliest first. It may have waits that have ended. */

@@ -30,7 +30,7 @@ export const rejectionText = (cause?: string): string =>
 
 export type ConsumerTerms = Pick<
   ConsumerOptions,
-  'mode' | 'isSingleActive' | 'ownAttempts' | 'obeysPrefetchMax'
+  'mode' | 'isSingleActive' | 'expectsOrder' | 'obeysPrefetchMax'
 > &
   Pick<LinkView, 'name' | 'address'> &
   Readonly<{ commandBytes?: number }>;

@@ -43,8 +43,6 @@ const SEARCHED_PER_STEP = 500;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** In place of the last delivery that the program has seen. */
 const NOT_KNOWN = -2;
-/** By default, the client gives up on a message after so many attempts. */
-const OWN_ATTEMPTS = 7;
 /** After one of these, the client counts its deliveries afresh. */
 const ENDS_UNREPORTED: readonly number[] = [ACK.delivered, ACK.standard, ACK.individual];
 /** The session of the consumers that an application server opens on a connection. */
@@ -107,7 +105,8 @@ export class Consumer extends JmsConsumer {
       address: writtenText(destination),
       mode: isBrowser ? 'browse' : 'acknowledge',
       isSingleActive: isExclusive,
-      ownAttempts: OWN_ATTEMPTS,
+      // ActiveMQ keeps the order of a single consumer through its retries.
+      expectsOrder: true,
       // The client reports what its program has taken, so its own window is limited instead.
       obeysPrefetchMax: false,
       commandBytes: host.flow.commandBytes,

@@ -54,7 +54,7 @@ test('a server that may have been replaced answers no open, and so delivers noth
 });
 
 test('a lost socket fails only the oldest message of each consumer, and a switchover none', async () => {
-  const pair = await AmqpPair.start();
+  const pair = await AmqpPair.startWithoutBackoff();
   for (const queue of ['a', 'b']) await pair.fill(queue, '1', '2');
   const counts: unknown[] = [];
   for (const end of ['cut', 'cut', 'switchover', 'cut']) {

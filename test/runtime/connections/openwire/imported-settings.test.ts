@@ -60,7 +60,7 @@ const pairWith = (settings: object, more = {}) =>
   AmqpPair.start({ queues: queuesFrom({ q: { from: [], ...settings }, ...more }) });
 
 test('a message that its client gives up on is retried with backoff, also after a takeover, and others pass it', async () => {
-  const pair = await pairWith({ rejectedRetries: 2, redeliveryDelay: 20_000, redeliveryImmediate: 0 });
+  const pair = await pairWith({ rejectedRetries: 2, redeliveryDelay: 20_000 });
   await pair.fill('q', 'bad');
   const cause = { className: 'java.lang.Throwable', message: 'it threw', stack: [] };
   const giveUp = async (waitMs: number): Promise<unknown[]> => {

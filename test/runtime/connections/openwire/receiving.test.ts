@@ -1,7 +1,7 @@
 /** Consumers of OpenWire, whose client redelivers by itself. Source: docs/clients/openwire.md. */
 import { expect, test } from 'vitest';
 import { decodeEntries } from '../../../../src/core/openwire/primitives.ts';
-import { plainQueue } from '../../../../src/runtime/queues/stored-settings.ts';
+import { plainQueue, queuesFrom } from '../../../../src/runtime/queues/stored-settings.ts';
 import { ACK } from '../../../../src/core/openwire/index.ts';
 import { AmqpPair, textMessage, type MessageFields } from '../../../support/memory/amqp-pair.ts';
 import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
@@ -236,22 +236,38 @@ test('a range from before a failover takes no new message, even if its number of
   expect((await rest(pair)).texts).toEqual(['new*']);
 });
 
-test("the client's own retries have no backoff, and later ones keep the order for a single consumer", async () => {
+test('by default, a program with a consumer for each attempt gets its seventh after 30 s, and keeps its order', async () => {
+  const pair = await AmqpPair.start({ queues: queuesFrom({ q: { from: [] } }) });
+  await pair.fill('q', 'a', 'b');
+  const client = await OpenWireClient.connect(pair);
+  const { consumerId, destination } = { ...client.message('q', ''), consumerId: client.consumerId };
+  const times: number[] = [];
+  for (let failures = 0; failures < 7; failures += 1) {
+    client.commands.length = 0;
+    client.write({ kind: 'ConsumerInfo', consumerId, destination, prefetch: 1 });
+    await pair.until(() => client.messages.length > 0, 20_000);
+    expect(client.texts).toEqual([`a${'*'.repeat(failures)}`]);
+    times.push(pair.clock.now());
+    client.write({
+      kind: 'RemoveInfo',
+      id: consumerId,
+      lastDelivered: client.messages[0].messageId.brokerSequence,
+    });
+  }
+  expect(times.map((at) => Math.floor((at - times[0]) / 1_000))).toEqual([0, 0, 1, 3, 7, 15, 31]);
+});
+
+test.each([
+  [5_000, 2],
+  [600_000, 1],
+])('others pass a message that waits for %i ms if the queue has %i consumers', async (delayMs, consumers) => {
   const pair = await AmqpPair.start();
-  const redelivery = { immediate: 3, delayMs: 5_000, multiplier: 1, delayMaxMs: 5_000 };
+  const redelivery = { immediate: 0, delayMs, multiplier: 1, delayMaxMs: delayMs };
   await pair.commit({ type: 'defineQueue', origin: 'operator', ...plainQueue('q'), terms: { redelivery } });
   await pair.fill('q', 'a', 'b');
-  for (let failures = 0; failures < 8; failures += 1) {
-    const client = await rest(pair);
-    expect(client.texts).toEqual([`a${'*'.repeat(failures)}`, 'b']);
-    await close(client, 'a');
-  }
-  const waiting = await rest(pair);
-  expect(waiting.texts).toEqual([]);
-  await pair.run(5_000);
-  expect(waiting.texts).toEqual(['a********', 'b']);
-  await close(waiting, 'a');
-  expect([await rest(pair), await rest(pair)].flatMap(({ texts }) => texts)).toEqual(['b']);
+  await close(await rest(pair), 'a');
+  const clients = [await rest(pair), ...(consumers > 1 ? [await rest(pair)] : [])];
+  expect(clients.flatMap(({ texts }) => texts)).toEqual(['b']);
 });
 
 test('a dead letter has the whole cause and its origin on the other server too, and a bridged one keeps its origin', async () => {
