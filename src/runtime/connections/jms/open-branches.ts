@@ -149,11 +149,17 @@ export class OpenBranches {
     for (const member of branch.members.keys()) member.release(branch);
   }
 
-  /** Call this when a connection has ended, after its consumers. */
-  leave(branch: OpenBranch, member: BranchMember): void {
+  /**
+   * Call this when a connection has ended, after its consumers. `isOrderly`: its program has closed it, so nothing was lost on the
+   * way. An open branch then keeps that work, if it was ended and another connection is left to finish it.
+   */
+  leave(branch: OpenBranch, member: BranchMember, isOrderly: boolean): void {
+    const hasEnded = isOrderly && branch.associationsOf(member) === 0;
     branch.members.delete(member);
-    if (branch.stage === 'open') this.fail(branch.xid, FAILURES.interrupted);
-    else this.releaseIfAlone(branch);
+    if (branch.stage !== 'open') return this.releaseIfAlone(branch);
+    const [heir] = branch.members.keys();
+    if (!hasEnded || heir === undefined) this.fail(branch.xid, FAILURES.interrupted);
+    else branch.transaction.passOn(member.client, heir.client);
   }
 
   /** Without a connection, a prepared branch needs only its locks. */

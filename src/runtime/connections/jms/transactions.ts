@@ -52,7 +52,7 @@ export class ClientTransaction {
   /** For XA: how often the client may have lost track of the messages so far, so that a rollback would not redeliver them. */
   clientResets = 0;
   readonly #terms: ClientTransactionTerms | undefined;
-  readonly #client: JmsClient;
+  #client: JmsClient;
   readonly #budget: MemoryBudget;
   #work: Transaction;
   #unsettled: UnsettledOutcome[] = [];
@@ -154,6 +154,11 @@ export class ClientTransaction {
   keepOutcomesOf(link: object): void {
     for (const outcome of this.#unsettled) if (outcome.link === link) outcome.addTo(this.#work);
     this.#unsettled = this.#unsettled.filter((outcome) => outcome.link !== link);
+  }
+
+  /** Call this when one of several connections that work in it has closed. Its commit belongs to one that is open. */
+  passOn(from: JmsClient, to: JmsClient): void {
+    if (this.#client === from) this.#client = to;
   }
 
   /** Undoes the work so far, and returns the first reason. Call `deliverReady` afterwards. */

@@ -122,7 +122,7 @@ export class ConnectedClient {
     }
     this.#sessions.clear();
     this.#unwatch(() => true);
-    this.#transactions.abandonAll(end === 'interrupted');
+    this.#transactions.end(end);
     this.#temporaries.close(mayReturn);
   }
 

@@ -1,4 +1,5 @@
 /** The transactions of an OpenWire client, which it replays after a failover. It passes those of XA on. Source: docs/clients/openwire.md. */
+import type { ConsumerEnd } from '../../../core/broker/index.ts';
 import { ACK, TRANSACTION, type CommandOf } from '../../../core/openwire/index.ts';
 import { ClientSession } from '../jms/client-session.ts';
 import { refusal, Refusal, rolledBack, unsupported } from '../jms/errors.ts';
@@ -119,9 +120,10 @@ export class OpenWireTransactions extends Transactions<number> {
     this.#xa.keepOutcomesOf(link);
   }
 
-  override abandonAll(isServersDoing: boolean): void {
-    super.abandonAll(isServersDoing);
-    this.#xa.close();
+  /** Call this when the connection has ended, after its consumers. */
+  end(how: ConsumerEnd): void {
+    this.abandonAll(how === 'interrupted');
+    this.#xa.close(how === 'cancelled');
   }
 
   #find(id: NonNullable<Id>): ClientTransaction | null {

@@ -114,9 +114,9 @@ export class XaResource implements BranchMember {
       if (stage === 'open') transaction.keepOutcomesOf(link);
   }
 
-  /** Call this when the connection has ended, after its consumers. */
-  close(): void {
-    for (const branch of this.#branches) this.#manager.open.leave(branch, this);
+  /** Call this when the connection has ended, after its consumers. See `OpenBranches.leave`. */
+  close(isOrderly: boolean): void {
+    for (const branch of this.#branches) this.#manager.open.leave(branch, this, isOrderly);
     this.#branches.clear();
     this.#host.replay.stop();
   }

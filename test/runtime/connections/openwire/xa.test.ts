@@ -114,6 +114,25 @@ describe('without faults', () => {
     }
   });
 
+  test.each([
+    ['first', 'end', 'ok'],
+    ['second', 'end', 'ok'],
+    ['second', 'begin', COMMFAIL],
+  ])(
+    'if the %s of two connections is closed after its %s, the branch gets %s',
+    async (which, last, answer) => {
+      const { pair, client, receives, lengths } = await withOrder();
+      const other = await XaClient.simulated(pair);
+      if (which === 'first') await client.work(X, { receives });
+      await other.work(X, { sends: REPLY });
+      if (which === 'second') await client.work(X, { receives });
+      if (last === 'begin') client.begin(X);
+      await client.request({ kind: 'RemoveInfo', id: { kind: 'ConnectionId', connection: client.id } });
+      client.close();
+      expect([await other.ask(X, 'commit'), lengths().orders]).toEqual([answer, answer === 'ok' ? 0 : 1]);
+    },
+  );
+
   test('a session that was not ended rolls the branch back', async () => {
     const { pair, client } = await withOrder();
     await client.work(X, { sends: REPLY });
