@@ -175,7 +175,7 @@ export class Consumer extends JmsConsumer {
       this.#deliveries.passThrough(ack);
       // Only its answer to a message that its open transaction has had before a failover has no first one.
       if (ack.first === null && this.#host.info.isReconnect) {
-        this.#deliveries.markHidden(ack.last);
+        this.#deliveries.markHidden(ack);
         this.#pullAgain();
       }
       return true;
@@ -209,6 +209,13 @@ export class Consumer extends JmsConsumer {
       }
     }
     return isComplete;
+  }
+
+  /** The acknowledgement is for an XA branch that is not open. If its rollback came before its END, the client has missed that. */
+  onBranchGone(ack: Ack): void {
+    this.#deliveries.passThrough(ack);
+    this.#deliveries.markHidden(ack);
+    this.client.schedule(this);
   }
 
   /**

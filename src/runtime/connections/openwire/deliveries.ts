@@ -80,10 +80,11 @@ export class Deliveries {
     return this.#isReplayed && this.#find(id)?.isRedelivery === true;
   }
 
-  /** Call this if the client has kept a redelivery from its program, which has had the message before. */
-  markHidden(id: MessageId | null): void {
-    const delivery = this.#find(id);
-    if (delivery !== null) delivery.mayBeHidden = true;
+  /** Call this if the client may list these messages as consumed, although no open transaction has them. */
+  markHidden({ first, last }: Ack): void {
+    // A later range starts where this one does.
+    for (const delivery of [this.#find(first), this.#find(last)])
+      if (delivery !== null) delivery.mayBeHidden = true;
   }
 
   /** Takes the deliveries that it names, and all earlier ones, out of the prefetch. A browser is then done with them. */

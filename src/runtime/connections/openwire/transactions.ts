@@ -72,8 +72,12 @@ export class OpenWireTransactions extends Transactions<number> {
     const isFinal = ack.ackType === ACK.standard || ack.ackType === ACK.individual;
     const transaction = isFinal ? this.join(ack.transactionId, session) : null;
     if (transaction === 'repeated') return null;
-    if (transaction instanceof Refusal) return transaction;
-    const isKnown = session.consumers.get(ack.consumerId.value)?.acknowledge(ack, transaction);
+    const consumer = session.consumers.get(ack.consumerId.value);
+    if (transaction instanceof Refusal) {
+      if (ack.transactionId?.kind === 'XaTransactionId') consumer?.onBranchGone(ack);
+      return transaction;
+    }
+    const isKnown = consumer?.acknowledge(ack, transaction);
     if (transaction === null) return null;
     this.#numbers.forget(transaction);
     if (isKnown !== true) transaction.fail(INTERRUPTED);

@@ -594,6 +594,15 @@ describe('a message that the client has not redelivered after a rollback', () =>
     expect([await client.ask(Y, 'commit'), pair.lengthOf('orders')]).toEqual(['ok', 1]);
   });
 
+  test('is not committed after a rollback that came before the END', async () => {
+    const { pair, client, commitBoth } = await withTwo();
+    client.begin(X);
+    await client.ask(X, 'rollback');
+    client.acknowledge(X, client.messages[0]);
+    await client.ask(X, 'end');
+    expect([await commitBoth('a'), pair.lengthOf('orders')]).toEqual([COMMFAIL, 2]);
+  });
+
   test('costs no rollback if the branch was not resumed', async () => {
     const { pair, client, commitBoth } = await withTwo();
     await client.work(X, { receives: client.messages.slice(0, 1) });
