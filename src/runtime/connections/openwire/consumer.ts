@@ -33,6 +33,7 @@ import { annotationsFor, causeIn, failedIn, reasonFor } from './dead-letters.ts'
 import { Deliveries, type Delivery } from './deliveries.ts';
 import type { OpenWireHost } from './host.ts';
 import { LazyAcks } from './lazy-acks.ts';
+import { MissedCommits } from './missed-commits.ts';
 import { PrefetchLimit } from './prefetch-limit.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 import { isRepeat, Repeats } from './repeats.ts';
@@ -70,6 +71,7 @@ function includesHidden({ ackType, transactionId, last }: Ack, named: readonly D
 }
 
 export class Consumer extends JmsConsumer {
+  readonly missedCommits = new MissedCommits();
   readonly #host: OpenWireHost;
   readonly #info: CommandOf<'ConsumerInfo'>;
   readonly #events: Events;
@@ -164,7 +166,8 @@ export class Consumer extends JmsConsumer {
   }
 
   /** Returns false if it names messages that this consumer does not have, or not in this order, or that another transaction has. */
-  acknowledge(ack: Ack, transaction: ClientTransaction | null): boolean {
+  acknowledge(sent: Ack, transaction: ClientTransaction | null): boolean {
+    let ack = this.missedCommits.deduct(sent);
     if (this.#mayAnswerRepeat(ack)) ack = { ...ack, ackType: ACK.delivered };
     this.client.schedule(this);
     this.#repeats.observe(ack);
@@ -199,7 +202,7 @@ export class Consumer extends JmsConsumer {
       delivery.isSeen = true;
       const wasReported = !this.#deliveries.prefetched.delete(delivery);
       if (wasReported && ack.ackType === ACK.poison && this.#prefetch > 0) this.#unreported += 1;
-      if (transaction !== null) this.#transact(delivery, unacked, transaction);
+      if (transaction !== null) this.#transact(delivery, unacked, transaction, sent);
       else if (ack.ackType === ACK.redelivered) this.member?.retried(unacked);
       else {
         this.#deliveries.delete(delivery, ack.ackType === ACK.standard || ack.ackType === ACK.individual);
@@ -215,6 +218,7 @@ export class Consumer extends JmsConsumer {
   onBranchGone(ack: Ack): void {
     this.#deliveries.passThrough(ack);
     this.#deliveries.markHidden(ack);
+    this.missedCommits.onRolledBack();
     this.client.schedule(this);
   }
 
@@ -414,11 +418,12 @@ export class Consumer extends JmsConsumer {
     );
   }
 
-  #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction): void {
+  #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction, ack: Ack): void {
     const { clientResets } = transaction;
     const reopen = (): boolean => {
       delivery.transaction = null;
       delivery.mayBeHidden ||= transaction.clientResets > clientResets;
+      this.missedCommits.onRolledBack();
       return this.member !== null;
     };
     delivery.transaction = transaction;
@@ -429,6 +434,7 @@ export class Consumer extends JmsConsumer {
         if (!isAccepted) return void reopen();
         this.#deliveries.delete(delivery, true);
         this.#repeats.onCommitted();
+        this.missedCommits.onCommitted(ack, transaction.clientResets > clientResets);
       },
       reopen,
     });

@@ -81,7 +81,8 @@ export class OpenWireTransactions extends Transactions<number> {
     if (transaction === null) return null;
     this.#numbers.forget(transaction);
     if (isKnown !== true) transaction.fail(INTERRUPTED);
-    if (isKnown === false && this.#host.info.isReconnect) this.#disordered.add(transaction);
+    if (isKnown === false && (this.#host.info.isReconnect || consumer?.missedCommits.mayRepeat))
+      this.#disordered.add(transaction);
     return null;
   }
 

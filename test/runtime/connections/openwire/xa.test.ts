@@ -611,6 +611,39 @@ describe('a message that the client has not redelivered after a rollback', () =>
   });
 });
 
+describe('a consumer whose client has missed the commits of resumed branches', () => {
+  async function withThree() {
+    const pair = await AmqpPair.start();
+    await pair.fill('orders', '1', '2', '3');
+    const client = await XaClient.simulated(pair);
+    const messages = await client.consume('orders', 3);
+    /** The branch acknowledges the first `count` messages, and is then resumed. */
+    const run = async (name: string, count: number, step: 'commit' | 'rollback'): Promise<unknown> => {
+      const xid = xidOf(name);
+      client.begin(xid);
+      client.acknowledge(xid, messages[count - 1], { first: messages[0].messageId, count });
+      await client.ask(xid, 'end');
+      await client.work(xid, { sends: REPLY });
+      return client.ask(xid, step);
+    };
+    return { pair, client, run };
+  }
+
+  test('commits each further message', async () => {
+    const { pair, run } = await withThree();
+    for (const count of [1, 2, 3]) expect(await run(`x${count}`, count, 'commit')).toBe('ok');
+    expect([pair.lengthOf('orders'), pair.lengthOf('replies')]).toEqual([0, 3]);
+  });
+
+  test('must reconnect after a rollback, which may have shown a committed message again', async () => {
+    const { pair, client, run } = await withThree();
+    await run('a', 1, 'commit');
+    await run('b', 2, 'rollback');
+    expect([await run('c', 2, 'commit'), client.isEnded]).toEqual(['no answer', true]);
+    expect([pair.lengthOf('orders'), pair.lengthOf('replies')]).toEqual([2, 1]);
+  });
+});
+
 describe("an operator's decision", () => {
   test.each([
     ['commit', 'rollback', HEURCOM],
