@@ -35,6 +35,13 @@ export class ResourceManager {
     return stage === 'prepared' && opId.seq < this.#forcedSeq();
   }
 
+  /** True if the branch is open, has failed or is stored. */
+  knows(xid: string): boolean {
+    return (
+      (this.open.get(xid) ?? this.open.failureOf(xid) ?? this.#context.broker.branches.get(xid)) !== null
+    );
+  }
+
   /** `request`: see `BranchTerms`. */
   prepare(xid: string, member: BranchMember, request: number, done: (vote: Vote) => void): void {
     const branch = this.open.get(xid);

@@ -79,6 +79,8 @@ export class Consumer extends JmsConsumer {
   /** The message groups that it has had lately. */
   readonly #groups = new Set<string>();
   readonly #repeats: Repeats;
+  /** The acknowledgements that may be answers to repeats, by their `brokerSequenceId`. */
+  readonly #inDoubt = new Map<number, Ack>();
   readonly #window: PrefetchWindow;
   readonly #lazyAcks: LazyAcks;
   /** The queue's `prefetchMax` when the consumer was opened; Infinity if none applies. */
@@ -167,10 +169,12 @@ export class Consumer extends JmsConsumer {
 
   /** Returns false if it names messages that this consumer does not have, or not in this order, or that another transaction has. */
   acknowledge(sent: Ack, transaction: ClientTransaction | null): boolean {
-    let ack = this.missedCommits.deduct(sent);
-    if (this.#mayAnswerRepeat(ack)) ack = { ...ack, ackType: ACK.delivered };
+    const isInDoubt = this.#mayAnswerRepeat(sent);
+    const ack = isInDoubt ? { ...sent, ackType: ACK.delivered } : this.missedCommits.deduct(sent);
     this.client.schedule(this);
     this.#repeats.observe(ack);
+    if (isInDoubt) this.#keepForLater(sent);
+    else if (this.#inDoubt.size > 0) this.#resolveDoubts();
     this.#lazyAcks.onAck(ack, this.#prefetch);
     if (this.member !== null) this.#limit?.onAck(ack);
     if (ENDS_UNREPORTED.includes(ack.ackType)) this.#unreported = 0;
@@ -227,6 +231,7 @@ export class Consumer extends JmsConsumer {
    * are only marked. For the arguments, see `Deliveries.seenThrough`.
    */
   remove(lastSeen: number, isAlone: boolean): void {
+    this.#resolveDoubts();
     const { seen, doubtEnd } = this.#deliveries.seenThrough(lastSeen, isAlone);
     this.#window.onClosed(this.#sent - this.#deliveries.all.size + seen.length);
     for (const { unacked } of seen)
@@ -412,10 +417,26 @@ export class Consumer extends JmsConsumer {
     return (
       ackType === ACK.individual &&
       transactionId === null &&
-      this.#host.replay.hasHadBranches &&
-      !this.#repeats.isPlainSession &&
+      this.#mayBeInterrupted &&
       this.#deliveries.mayBeFromEarlierConnection(last)
     );
+  }
+
+  get #mayBeInterrupted(): boolean {
+    return this.#host.replay.hasInterruptedBranches && !this.#repeats.isPlainSession;
+  }
+
+  #keepForLater(ack: Ack): void {
+    if (ack.last !== null) this.#inDoubt.set(ack.last.brokerSequence, ack);
+  }
+
+  /** Those acknowledgements count as soon as it is known that they were the program's. */
+  #resolveDoubts(): void {
+    if (this.#repeats.isTransactedSession) this.#inDoubt.clear();
+    if (this.#mayBeInterrupted) return;
+    const acks = [...this.#inDoubt.values()];
+    this.#inDoubt.clear();
+    for (const ack of acks) this.acknowledge(ack, null);
   }
 
   #transact(delivery: Delivery, unacked: UnackedDelivery, transaction: ClientTransaction, ack: Ack): void {

@@ -267,6 +267,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
           clock,
           deliverReady,
           hasUnreadInput: () => this.bufferedBytes > 0,
+          knowsBranch: (xid) => this.deps.xa.knows(xid),
         }),
         format,
         isBridge: this.#isBridge,

@@ -49,6 +49,10 @@ export class Repeats {
     return this.#session === 'plain';
   }
 
+  get isTransactedSession(): boolean {
+    return this.#session === 'transacted';
+  }
+
   /** Call this for each acknowledgement. */
   observe({ ackType, transactionId }: Ack): void {
     if (transactionId !== null) this.#session = 'transacted';

@@ -1,6 +1,8 @@
 /** What a client sends again on a new connection. Nothing marks the end of that replay, so it is judged by its commands. */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import { idText, TRANSACTION, xidText, type Command, type CommandOf } from '../../../core/openwire/index.ts';
+import type { Request } from './answers.ts';
+import { CommandNumbers } from './command-numbers.ts';
 
 /** A client sends none of these, and no commit, while it replays its state. */
 const AFTER_REPLAY: readonly Command['kind'][] = [
@@ -23,7 +25,13 @@ const [SILENT_CHECKS, CHECK_MS] = [5, 100] as const;
  */
 type BranchReplay = 'replaying' | 'paused' | 'over';
 
-type Deps = Readonly<{ clock: Clock; hasUnreadInput: () => boolean; deliverReady: () => void }>;
+type Deps = Readonly<{
+  clock: Clock;
+  hasUnreadInput: () => boolean;
+  deliverReady: () => void;
+  /** True if the pair has heard of this branch before. */
+  knowsBranch: (xid: string) => boolean;
+}>;
 
 export class Replay {
   readonly #deps: Deps;
@@ -34,7 +42,11 @@ export class Replay {
   #silentChecks = 0;
   #cancelCheck: Cancel | null = null;
   readonly #afterBranches: (() => void)[] = [];
-  #hasHadBranches = false;
+  /** The branches that may have received messages on an earlier connection. */
+  readonly #interrupted = new Set<string>();
+  /** The last branch that has begun, if it is new to the pair. */
+  #newBranch: string | null = null;
+  readonly #numbers = new CommandNumbers<string>();
   /** That of the last command that has named one. */
   #lastTransaction: number | string | null = null;
   #sends: Set<string> | null = null;
@@ -63,9 +75,9 @@ export class Replay {
     return this.#branches;
   }
 
-  /** True if an XA branch may have been among the replayed commands. */
-  get hasHadBranches(): boolean {
-    return this.#hasHadBranches;
+  /** True if an XA branch may have received messages on an earlier connection. */
+  get hasInterruptedBranches(): boolean {
+    return this.#interrupted.size > 0;
   }
 
   /** Calls `then` as soon as the client is not `replaying` any more. */
@@ -114,9 +126,11 @@ export class Replay {
    * Call this for each command. Returns false for the second copy of a message: with `trackMessages`, the client replays one
    * that has no answer twice. Both have the same command ID, so the first gets the answer.
    */
-  admits(command: Command): boolean {
+  admits(command: Command & Request): boolean {
     this.#isOver ||= AFTER_REPLAY.includes(command.kind);
+    this.#numbers.onCommand(command);
     if (this.#branches !== 'over') this.#followBranches(command);
+    if (this.#newBranch !== null) this.#clearIfWhole(this.#newBranch, command);
     if (command.kind === 'TransactionInfo') this.#onTransaction(command);
     const sends = this.#sends;
     if (sends === null || !('content' in command) || command.transactionId !== null) return true;
@@ -136,10 +150,30 @@ export class Replay {
       const step = command.kind === 'TransactionInfo' ? command.step : null;
       const isReplayable =
         step === TRANSACTION.begin || (key === this.#lastTransaction && step !== TRANSACTION.commit);
-      this.#hasHadBranches ||= command.transactionId?.kind === 'XaTransactionId';
+      if (typeof key === 'string' && (step === TRANSACTION.begin || key !== this.#lastTransaction))
+        this.#suspect(key, step === TRANSACTION.begin ? command : null);
       if (key === null || !isReplayable) this.#branches = 'over';
       this.#lastTransaction = key;
     }
+  }
+
+  /** `begin`: null if the branch is named by another command. */
+  #suspect(xid: string, begin: Request | null): void {
+    if (this.#newBranch !== null) this.#numbers.forget(this.#newBranch);
+    this.#newBranch = null;
+    if (this.#interrupted.size >= REMEMBERED_MAX || this.#interrupted.has(xid)) return;
+    this.#interrupted.add(xid);
+    if (begin === null || this.#deps.knowsBranch(xid)) return;
+    this.#newBranch = xid;
+    this.#numbers.watch(xid, begin);
+  }
+
+  /** A new branch that has lost no command up to its END has received nothing earlier. */
+  #clearIfWhole(xid: string, command: Command): void {
+    if (command.kind !== 'TransactionInfo' || command.step !== TRANSACTION.end) return;
+    if (command.transactionId === null || keyOf(command.transactionId) !== xid) return;
+    if (this.#numbers.isUnbroken(xid, command)) this.#interrupted.delete(xid);
+    this.#newBranch = null;
   }
 
   #checkSilence(): void {

@@ -317,17 +317,37 @@ test('a producer that has been idle since it has reconnected commits its first b
   expect(await client.prepare(X, { sends: REPLY })).toBe('ok');
 });
 
-test('beside replayed branches, a consumer that has acknowledged a new message outside of them can do so with a repeat', async () => {
+test('beside an interrupted branch, the acknowledgement of a repeat counts once its session proves to be plain', async () => {
   const { pair, client, lengths } = await withOrder();
   await client.work(X, { sends: REPLY });
   await client.failOver(pair);
   await pair.fill('orders', 'new');
   await pair.run(2_000);
   expect(client.texts).toEqual(['order*', 'new']);
-  for (const message of client.messages.toReversed())
+  const left: unknown[] = [];
+  for (const message of client.messages) {
     client.acknowledge(null, message, { ackType: ACK.individual, first: null });
+    await pair.run(1_000);
+    left.push(lengths().orders);
+  }
+  expect(left).toEqual([2, 0]);
+});
+
+test.each([
+  ['no', 0],
+  ['one', 1],
+])('beside a new branch that has lost %s command, an acknowledged repeat leaves %i', async (lost, left) => {
+  const { pair, client, receives, lengths } = await withOrder();
+  client.begin(X);
+  client.close();
+  if (lost === 'one') client.acknowledge(X, receives[0]);
+  await pair.takeOver('crash');
+  await client.failOver(pair);
+  await client.ask(X, 'end');
+  await pair.run(2_000);
+  client.acknowledge(null, client.messages[0], { ackType: ACK.individual, first: null });
   await pair.run(1_000);
-  expect(lengths().orders).toBe(0);
+  expect(lengths().orders).toBe(left);
 });
 
 test('a later join does not revive a branch whose connection was lost', async () => {
