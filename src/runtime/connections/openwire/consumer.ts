@@ -132,7 +132,12 @@ export class Consumer extends JmsConsumer {
     // After a failover, the client may need all messages of its open transaction before it commits.
     const name = isBrowser || host.replay.mayGoOn ? undefined : node.handle?.name;
     const queue = name === undefined ? null : host.client.context.broker.queues.get(name);
-    this.#window = new PrefetchWindow(host.singlyRead, queue);
+    this.#window = new PrefetchWindow(queue, {
+      clock: host.client.context.clock,
+      singlyRead: host.singlyRead,
+      prefetch: () => this.#prefetch,
+      onGrown: this.#onWindowGrown,
+    });
   }
 
   end(why: Refusal): void {
@@ -180,6 +185,7 @@ export class Consumer extends JmsConsumer {
     if (ENDS_UNREPORTED.includes(ack.ackType)) this.#unreported = 0;
     if (ack.ackType === ACK.delivered || this.#info.isBrowser) {
       this.#deliveries.passThrough(ack);
+      this.#window.onReported(this.#sent - this.#deliveries.prefetched.size);
       // Only its answer to a message that its open transaction has had before a failover has no first one.
       if (ack.first === null && this.#host.info.isReconnect) {
         this.#deliveries.markHidden(ack);
@@ -215,6 +221,7 @@ export class Consumer extends JmsConsumer {
         else this.member?.acknowledge(unacked);
       }
     }
+    this.#window.onReported(this.#sent - this.#deliveries.prefetched.size);
     return isComplete;
   }
 
@@ -244,7 +251,6 @@ export class Consumer extends JmsConsumer {
   }
 
   protected override started(): void {
-    this.#window.grow(this.#prefetch, this.client.context.clock, this.#onWindowGrown);
     this.client.schedule(this);
     if (this.#prefetchMax < Infinity) this.#startLimit();
     this.#events.accept(this);
@@ -288,7 +294,7 @@ export class Consumer extends JmsConsumer {
   }
 
   protected get credit(): number {
-    const window = Math.min(this.#window.limit(this.#prefetch) + this.#unreported, this.#allowed());
+    const window = Math.min(this.#window.size + this.#unreported, this.#allowed());
     return this.#pull === null ? Math.max(window - this.#deliveries.prefetched.size, 0) : 1;
   }
 
@@ -357,6 +363,7 @@ export class Consumer extends JmsConsumer {
     if (jms.replyTo !== null) host.announce(jms.replyTo);
     this.#limit?.onSending((message.expiresAt ?? Infinity) - now);
     this.#sent += 1;
+    this.#window.onSent();
     this.#deliveries.add({ id, unacked, priority: message.priority, isRedelivery: deliveryCount > 0 });
     this.#endPull();
     const cause = causeIn(annotations);

@@ -7,7 +7,7 @@ import { Switchover } from './switchover.ts';
 
 export function openWireProtocol(deps: JmsHandlerDeps): WireProtocol {
   const [advisories, switchover] = [new Advisories(deps.context), new Switchover(deps)];
-  const shared = { advisories, switchover, singlyRead: new WeakSet() };
+  const shared = { advisories, switchover, singlyRead: new WeakMap<object, number>() };
   return {
     createHandler: (connection) => new OpenWireHandler(connection, deps, shared),
     drain: () => switchover.begin(),

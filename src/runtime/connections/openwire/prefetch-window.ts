@@ -1,56 +1,87 @@
 /**
- * Lets the prefetch of a new consumer grow, in a queue whose last consumer took a single message. Many programs open a
+ * Limits the prefetch of a new consumer, in a queue whose last consumer took a single message. Many programs open a
  * consumer for each message, and would otherwise be sent a thousand each time. Other queues start with the whole prefetch,
  * because a loop of `receiveNoWait` would end at the first gap.
+ *
+ * The limit ends when the client reports a second message. It also grows with time, because a client may report nothing until
+ * it is full. Each step takes twice as long as the earlier consumers needed for their message.
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 
 const FIRST_SIZE = 8;
 const GROWTH = 4;
-const STEP_MS = 15;
+const STEP_MS_MIN = 15;
+/** One such consumer may be a listener that was idle for days. Longer work counts from the second in a row. */
+const FIRST_WORK_MS_MAX = 1_000;
+/** The part of a long time that is left after a quicker consumer. */
+const DECAY = 0.9;
+const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** The queues whose last consumer has taken a single message. */
-export type SinglyRead = WeakSet<object>;
+/** The queues whose last consumer has taken a single message, with the time (ms) that such consumers need for it. */
+export type SinglyRead = WeakMap<object, number>;
+
+type Deps = Readonly<{ clock: Clock; singlyRead: SinglyRead; prefetch: () => number; onGrown: () => void }>;
 
 export class PrefetchWindow {
-  readonly #singlyRead: SinglyRead;
+  readonly #deps: Deps;
   readonly #queue: object | null;
+  readonly #stepMs: number;
   #size: number;
+  #firstSentAt: number | null = null;
   #cancel: Cancel | null = null;
 
   /** `queue`: null if the consumer always gets its whole prefetch. */
-  constructor(singlyRead: SinglyRead, queue: object | null) {
-    this.#singlyRead = singlyRead;
+  constructor(queue: object | null, deps: Deps) {
+    const workMs = queue === null ? undefined : deps.singlyRead.get(queue);
+    this.#deps = deps;
     this.#queue = queue;
-    this.#size = queue !== null && singlyRead.has(queue) ? FIRST_SIZE : Infinity;
+    this.#size = workMs === undefined ? Infinity : FIRST_SIZE;
+    this.#stepMs = Math.min(Math.max(Math.ceil(2 * (workMs ?? 0)), STEP_MS_MIN), TIMER_MS_MAX);
   }
 
-  /** Returns the part of the client's prefetch that may be used now. */
-  limit(prefetch: number): number {
-    return Math.min(prefetch, this.#size);
+  /** The part of the client's prefetch that may be used now. */
+  get size(): number {
+    return Math.min(this.#deps.prefetch(), this.#size);
   }
 
-  /** Call this when the consumer starts. It grows with time, because a client may acknowledge nothing until it is full. */
-  grow(prefetch: number, clock: Clock, onGrown: () => void): void {
-    if (this.#size >= prefetch) {
-      this.#size = Infinity;
-      return;
-    }
-    this.#cancel = clock.after(STEP_MS, () => {
-      this.#size *= GROWTH;
-      this.grow(prefetch, clock, onGrown);
-      onGrown();
-    });
+  /** Call this for each message. */
+  onSent(): void {
+    if (this.#firstSentAt !== null) return;
+    this.#firstSentAt = this.#deps.clock.now();
+    this.#growLater();
+  }
+
+  /** `taken`: the number of messages that the client has reported so far. */
+  onReported(taken: number): void {
+    if (taken < 2 || this.#size === Infinity) return;
+    this.#size = Infinity;
+    this.stop();
   }
 
   /** Call this when the program closes the consumer. `taken`: the number of messages that it has got. */
   onClosed(taken: number): void {
-    if (this.#queue === null || taken === 0) return;
-    if (taken === 1) this.#singlyRead.add(this.#queue);
-    else this.#singlyRead.delete(this.#queue);
+    const { clock, singlyRead } = this.#deps;
+    if (this.#queue === null || this.#firstSentAt === null || taken === 0) return;
+    if (taken > 1) return void singlyRead.delete(this.#queue);
+    const [workMs, earlier] = [clock.now() - this.#firstSentAt, singlyRead.get(this.#queue)];
+    singlyRead.set(
+      this.#queue,
+      earlier === undefined ? Math.min(workMs, FIRST_WORK_MS_MAX) : Math.max(workMs, DECAY * earlier),
+    );
   }
 
   stop(): void {
     this.#cancel?.();
+  }
+
+  #growLater(): void {
+    const { clock, prefetch, onGrown } = this.#deps;
+    if (this.#size >= prefetch()) this.#size = Infinity;
+    else
+      this.#cancel = clock.after(this.#stepMs, () => {
+        this.#size *= GROWTH;
+        this.#growLater();
+        onGrown();
+      });
   }
 }

@@ -1,5 +1,5 @@
 /** Consumers of OpenWire, whose client redelivers by itself. Source: docs/clients/openwire.md. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { decodeEntries } from '../../../../src/core/openwire/primitives.ts';
 import { plainQueue, queuesFrom } from '../../../../src/runtime/queues/stored-settings.ts';
 import { ACK } from '../../../../src/core/openwire/index.ts';
@@ -388,26 +388,47 @@ test('the client may give up on a message unseen only if a consumer has failed o
   ]);
 });
 
-test('after a consumer has taken a single message, the prefetch of the next one grows without acknowledgements', async () => {
-  const pair = await AmqpPair.start();
-  await pair.fill('q', ...Array.from({ length: 300 }, () => 'm'));
-  /** Returns how many messages a new consumer gets within 10 ms, and in all. */
-  const consume = async (taken: number): Promise<number[]> => {
-    const client = await OpenWireClient.connect(pair);
-    const { consumerId, destination } = { ...client.message('q', ''), consumerId: client.consumerId };
-    client.write({ kind: 'ConsumerInfo', consumerId, destination, prefetch: 250 });
-    while (client.messages.length === 0) await pair.run(1);
-    await pair.run(10);
-    const first = client.messages.length;
-    await pair.run(200);
-    const counts = [first, client.messages.length];
-    await client.request(client.ack(client.messages.slice(0, taken)));
-    await client.request({ kind: 'RemoveInfo', id: consumerId, lastDelivered: -1 });
-    return counts;
-  };
-  expect([await consume(1), await consume(2), await consume(1)]).toEqual([
-    [250, 250],
-    [8, 250],
-    [250, 250],
-  ]);
+describe('after a consumer has taken a single message', () => {
+  async function withBacklog() {
+    const pair = await AmqpPair.start();
+    await pair.fill('q', ...Array.from({ length: 300 }, () => 'm'));
+    /** Returns how many messages a new consumer is sent during its work. It acknowledges `taken` before or after that. */
+    return async (workMs: number, taken = 1, when: 'before' | 'after' = 'after'): Promise<number> => {
+      const client = await OpenWireClient.connect(pair);
+      const { consumerId, destination } = { ...client.message('q', ''), consumerId: client.consumerId };
+      client.write({ kind: 'ConsumerInfo', consumerId, destination, prefetch: 250 });
+      await pair.until(() => client.messages.length >= taken, 5_000);
+      const ack = client.ack(client.messages.slice(0, taken));
+      if (when === 'before') client.write(ack);
+      await pair.run(workMs);
+      client.write(...(when === 'after' ? [ack] : []), {
+        kind: 'RemoveInfo',
+        id: consumerId,
+        lastDelivered: -1,
+      });
+      return client.messages.length;
+    };
+  }
+
+  test.each([150, 120_000])(
+    'the next ones are not sent the backlog during their work of %i ms',
+    async (ms) => {
+      const consume = await withBacklog();
+      await consume(ms);
+      await consume(ms);
+      expect([await consume(ms), await consume(ms)]).toEqual([8, 8]);
+    },
+  );
+
+  test('the next one gets its whole prefetch when it has taken two, and so does the one after it', async () => {
+    const consume = await withBacklog();
+    await consume(500);
+    expect([await consume(100, 2, 'before'), await consume(100)]).toEqual([252, 250]);
+  });
+
+  test('the prefetch of the next one grows without acknowledgements, even if the first was open for long', async () => {
+    const consume = await withBacklog();
+    await consume(120_000);
+    expect(await consume(7_000)).toBe(250);
+  });
 });
