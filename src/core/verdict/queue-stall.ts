@@ -48,6 +48,7 @@ export type ConsumerFacts = Readonly<{
   isPassedOver?: boolean;
   /** See `ConsumerClient`. */
   whyNotRead?: string | null;
+  usesXa?: boolean;
   /** Present if it is a forward. `failure`: why it is not sending. */
   forward?: Readonly<{ name: string; failure: Pick<QueueStall, 'why' | 'todo'> | null }> | undefined;
 }>;
@@ -278,7 +279,9 @@ function heldStall({ isForTopics, consumers, ageMs }: StallFacts): QueueStall | 
   return {
     cause: 'notAcknowledging',
     why: `consumer ${consumerText(worst)} holds ${countWithNoun(worst.unacknowledged, 'message')} and has acknowledged none for ${durationText(worst.heldMs)}${others}`,
-    todo: 'check that program, or disconnect it so that they are redelivered',
+    todo: hung.some(({ usesXa }) => usesXa)
+      ? 'check that program, and restart it. With XA, a consumer keeps its messages if its manager skips a rollback, as Bitronix does after a failover, or rolls back a resumed branch: see docs/clients/xa.md#traps-in-the-client'
+      : 'check that program, or disconnect it so that they are redelivered',
   };
 }
 

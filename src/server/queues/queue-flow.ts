@@ -77,6 +77,7 @@ export function consumerViewOf(
     hasCapacity: dispatcher.hasCapacity(member),
     isPassedOver: dispatcher.isPassedOver(member),
     whyNotRead: consumer.client?.whyNotRead?.() ?? null,
+    usesXa: consumer.client?.usesXa?.() === true,
     holdsGroup: dispatcher.isHoldingFor(member, consumer),
   };
 }

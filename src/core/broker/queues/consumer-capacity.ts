@@ -14,6 +14,8 @@ export type ConsumerClient = Readonly<{
   protocol?: ProtocolName;
   /** Returns what its own messages wait for, if the server has stopped reading from it. */
   whyNotRead?: () => string | null;
+  /** Returns true if its connection has worked in an XA branch. */
+  usesXa?: () => boolean;
   forward?: Readonly<{ name: string; failure: () => Readonly<{ why: string; todo: string }> | null }>;
 }>;
 

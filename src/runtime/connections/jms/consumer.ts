@@ -82,6 +82,7 @@ export abstract class JmsConsumer implements Link {
         address: connection.remote,
         protocol: connection.listener.protocol,
         whyNotRead: () => client.whyNotRead(),
+        usesXa: () => client.hasUsedXa,
       },
       credit: () => this.#usableCredit(),
       fits: (message) => this.fits(message),

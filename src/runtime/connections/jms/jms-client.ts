@@ -55,6 +55,7 @@ export class JmsClient {
   uncommitted = 0;
   /** True once it has begun a transaction. The server can't tell which of its consumers have them. */
   hasUsedTransactions = false;
+  hasUsedXa = false;
   /** Number of messages sent to the client so far. */
   delivered = 0;
   /** The consumer for which most messages were waiting when it last delivered. */

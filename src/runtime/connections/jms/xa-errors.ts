@@ -34,7 +34,7 @@ export const FAILURES = {
   interrupted: incomplete('a failover or a lost connection has interrupted it'),
   notEnded: incomplete('its transaction manager has not ended one of its sessions'),
   hidden: incomplete(
-    'its client may not have redelivered the messages of an earlier branch that was rolled back',
+    'its client may not have redelivered the messages of an earlier branch that was rolled back (see docs/clients/xa.md#traps-in-the-client)',
   ),
   xid: tooLarge(
     `its XID has more than ${LIMITS.xidBytes} bytes. Give the transaction manager a shorter name`,

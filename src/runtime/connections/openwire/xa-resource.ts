@@ -126,6 +126,7 @@ export class XaResource implements BranchMember {
     const { replay } = this.#host;
     const { context } = this.client;
     const stored = context.broker.branches.get(xid);
+    this.client.hasUsedXa = true;
     // A manager may use an XID again when its branch has ended.
     const isReused = stored?.stage === 'completed' && replay.branches === 'over';
     if (isReused ? open.get(xid)?.stage === 'proposed' : this.#hasEnded(xid)) return;

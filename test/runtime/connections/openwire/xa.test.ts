@@ -350,6 +350,14 @@ test.each([
   expect(lengths().orders).toBe(left);
 });
 
+test('if a manager skips the rollback after a failover, the status names that trap and its page', async () => {
+  const { pair, client } = await withOrder();
+  client.begin(X);
+  await client.failOver(pair);
+  await pair.run(120_000);
+  expect(JSON.stringify(stallOf(pair, 'orders'))).toMatch(/skips a rollback.*clients\/xa/);
+});
+
 test('a later join does not revive a branch whose connection was lost', async () => {
   const { pair, client, receives } = await withOrder();
   await client.work(X, { receives });
