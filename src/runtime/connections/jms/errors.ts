@@ -48,6 +48,8 @@ export const jmsErrors = {
   LS_XA_STATE: (state: string, remedy: string) => `the XA branch is ${state}. ${remedy}`,
   LS_XA_HEURISTIC: (outcome: string) =>
     `the XA branch has been ${outcome} already. \`lockstep log --orders\` shows if an operator did that. Check its work in the other systems`,
+  LS_XA_RECOVERY: (count: number) =>
+    `has asked for XA branches to recover, and was not shown ${countWithNoun(count, 'branch of another user', 'branches of other users')}. If it should finish them, add its user to amqp.xaRecoveryUsers`,
   LS_XA_DENIED: () =>
     'the XA branch belongs to another user. Connect as that user, or add this one to amqp.xaRecoveryUsers',
 } as const;

@@ -11,7 +11,7 @@ import {
   type PendingBranch,
 } from '../../../core/broker/index.ts';
 import type { JmsContext } from './context.ts';
-import type { Refusal } from './errors.ts';
+import { jmsErrors, type Refusal } from './errors.ts';
 import { OpenBranches, type BranchMember, type OpenBranch } from './open-branches.ts';
 import { FAILURES, heuristicRefusal, XA_REFUSALS, xaRolledBack, type XaRefusal } from './xa-errors.ts';
 
@@ -92,13 +92,15 @@ export class ResourceManager {
 
   /** Lists the branches that the user must commit, roll back or forget. */
   recover(member: BranchMember, done: (xids: readonly string[]) => void): void {
-    this.#confirmed(() =>
-      done(
-        [...this.#context.broker.branches.unresolved()]
-          .filter(({ user }) => this.#mayEnd(member, user))
-          .map(({ xid }) => xid),
-      ),
-    );
+    this.#confirmed(() => {
+      const all = [...this.#context.broker.branches.unresolved()];
+      // A branch whose connection is still there needs no recovery.
+      const unseen = all.filter(
+        ({ xid, user }) => !this.#mayEnd(member, user) && this.open.get(xid) === null,
+      );
+      if (unseen.length > 0) member.client.warn('LS_XA_RECOVERY', jmsErrors.LS_XA_RECOVERY(unseen.length));
+      done(all.filter(({ user }) => this.#mayEnd(member, user)).map(({ xid }) => xid));
+    });
   }
 
   /** Ends a prepared branch. `by`: null for an operator. `done` learns if this was its first outcome. */

@@ -708,3 +708,16 @@ test('a user has its own branches, and a recovery user all', async () => {
     );
   }
 });
+
+test("a recovery that can't see the abandoned branch of another user is logged", async () => {
+  const pair = await guarded({});
+  const as = (name: string) => XaClient.simulated(pair, { userName: name, password: name });
+  const [ann, bob] = [await as('ann'), await as('bob')];
+  const warnings = () => pair.codes.filter((code) => code.endsWith('LS_XA_RECOVERY'));
+  await ann.prepare(X, { sends: REPLY });
+  expect([await bob.recover(), warnings()]).toEqual([[], []]);
+  ann.close();
+  await pair.run(100);
+  await bob.recover();
+  expect(warnings()).toHaveLength(1);
+});
