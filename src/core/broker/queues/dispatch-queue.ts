@@ -54,6 +54,8 @@ export interface StoredFailures {
 /** What only this server knows about a message that has come back. */
 type Returned = {
   isRedelivery: boolean;
+  /** Its redelivery is counted, and no program has seen it since. */
+  isCounted: boolean;
   /** Includes uncommitted ones. */
   failures: number;
   /** See `DeliveryHistory`. */
@@ -293,7 +295,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   requeue(messages: readonly Readonly<{ number: number; isRedelivery: boolean }>[]): void {
     for (const { number, isRedelivery } of messages) {
       this.#takeBack(number);
-      if (isRedelivery) this.#returnedOf(number).isRedelivery = true;
+      if (isRedelivery) Object.assign(this.#returnedOf(number), { isRedelivery, isCounted: false });
       if (this.isLocked(number)) this.#markPrepared(number);
       else this.reread(number, number + 1);
     }
@@ -381,6 +383,14 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
 
   markSeen(number: number): void {
     this.#returnedOf(number).wasSeen = true;
+  }
+
+  markCounted(number: number): void {
+    this.#returnedOf(number).isCounted = true;
+  }
+
+  isCounted(number: number): boolean {
+    return this.#returned.get(number)?.isCounted === true;
   }
 
   markSuspect(number: number): void {
@@ -475,6 +485,7 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   #returnedOf(number: number): Returned {
     const returned = this.#returned.get(number) ?? {
       isRedelivery: false,
+      isCounted: false,
       failures: 0,
       wasSeen: false,
       releases: 0,

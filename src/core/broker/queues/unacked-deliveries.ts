@@ -121,6 +121,7 @@ export class UnackedDelivery {
   /** The size of the message, also after `takeDelivery`. */
   readonly bytes: number;
   /** True if it was or may have been sent before, to this member or another. */
+  /** True if it counts as a redelivery for operators. A message that was only prefetched does not count again. */
   readonly isRedelivery: boolean;
   /** The queue that contains the message, or that will store it. */
   readonly source: DispatchQueue<UnackedDelivery>;
@@ -152,7 +153,7 @@ export class UnackedDelivery {
     this.member = fields.member;
     this.delivery = fields.delivery;
     this.bytes = message.bytes;
-    this.isRedelivery = fields.isRedelivery;
+    this.isRedelivery = fields.isRedelivery && !source.isCounted(number);
     this.#stage = fields.stage;
     this.#unstored = fields.stage === 'direct' ? { message, outcome: null } : null;
     this.source = source;
@@ -201,7 +202,9 @@ export class UnackedDelivery {
   requeue(isRedelivery: boolean): void {
     assert(this.#unstored === null, 'only a stored message can be available');
     this.advance('done');
-    if (this.isQueued) this.source.requeue([{ number: this.number, isRedelivery }]);
+    if (!this.isQueued) return;
+    if (this.isRedelivery) this.source.markCounted(this.number);
+    this.source.requeue([{ number: this.number, isRedelivery }]);
   }
 
   /** Calls `outcome` when the message has its number in the queue, or is gone. */

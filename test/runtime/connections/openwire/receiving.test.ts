@@ -67,6 +67,13 @@ test('a takeover marks a message, and tells the client not to give up on it unse
   expect(dispatch?.message?.properties?.toString()).toContain('redeliveryDelay');
 });
 
+test('a marked message that consumers only prefetch counts as redelivered once', async () => {
+  const { pair } = await consuming('a', 'b', 'c');
+  await pair.takeOver('crash');
+  for (const seen of ['none', 'none', 'a', 'none']) await close(await rest(pair), seen);
+  expect(pair.server.broker.queue('q')?.dispatcher.counters.redelivered).toBe(3 + 1);
+});
+
 test('poison makes a dead letter with its cause, and a repeat is counted apart', async () => {
   const { pair, client } = await consuming('a', 'b');
   const causes = [
