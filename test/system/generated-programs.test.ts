@@ -7,17 +7,23 @@
  */
 import { expect, test } from 'vitest';
 import { otherServer, SERVERS } from '../../src/base/index.ts';
+import { forms } from '../support/forms.ts';
 import { compareConversation, compareProgram, compareXaProgram } from '../support/jms-programs/comparison.ts';
+import { containerProgram, TRAIT_SETTINGS } from '../support/jms-programs/container-program.ts';
 import { Driver } from '../support/jms-programs/driver.ts';
 import { faultProgram, type Fault } from '../support/jms-programs/fault-program.ts';
-import { programText } from '../support/jms-programs/program.ts';
+import { programText, type Options, type Step } from '../support/jms-programs/program.ts';
 import { RELEASE_DIFFERENCES } from '../support/jms-programs/release-differences.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
 import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 
 /** Programs mostly wait. Those with a fault share the takeover of their round. */
 const [COMPARED_AT_A_TIME, ROUND] = [30, 10];
-const FAULTS: readonly Fault[] = ['cut', 'switchover', 'kill'];
+const FAULTS = ['cut', 'switchover', 'kill'] as const;
+/** ActiveMQ has no backoff, which is a listed difference. So the compared programs get none while their client retries. */
+const COMPARED_SETTINGS = ['*compared*', 'stomp*'].map(
+  (queues) => `queueSettings.${queues}.redeliveryImmediate=7`,
+);
 
 const { PROGRAMS, RELEASE } = process.env;
 
@@ -29,7 +35,7 @@ function seedsUpTo(count: number): number[] {
 /** `main`: the program of a release; null for this checkout. */
 async function newPair(main: string | null) {
   const sets = [...(main === null ? [] : ['compatibilityLevel=1']), 'autoQueues.countMax=20000'];
-  return listeningPair(['openwire', 'stomp'], sets, main);
+  return listeningPair(['openwire', 'stomp'], [...sets, ...COMPARED_SETTINGS, ...TRAIT_SETTINGS], main);
 }
 
 type NewPair = Awaited<ReturnType<typeof newPair>>;
@@ -84,15 +90,27 @@ async function compareAll(
   return { failures, listed };
 }
 
-type Seed = Readonly<{ seed: number; hasXa: boolean }>;
+type FaultRun = Readonly<{ title: string; fault: Fault; terms: Options; steps: Step[] }>;
 
-async function runRound({ driver, ours }: Setting, fault: Fault, seeds: Seed[]): Promise<string[]> {
+const faultRuns = (seeds: number[], hasXa: boolean): FaultRun[] =>
+  seeds.map((seed) => {
+    const fault = FAULTS[seed % FAULTS.length];
+    return { title: `${hasXa ? 'XA ' : ''}seed ${seed}`, fault, ...faultProgram(seed, fault, hasXa) };
+  });
+
+const containerRuns = (seeds: number[]): FaultRun[] =>
+  seeds.map((seed) => {
+    const fault = FAULTS[seed % (FAULTS.length + 2)] ?? 'none';
+    return { title: `container seed ${seed}`, fault, ...containerProgram(seed, fault) };
+  });
+
+async function runRound({ driver, ours }: Setting, fault: Fault, programs: FaultRun[]): Promise<string[]> {
   const [pair, ports] = [ours.pair, ours.portsOf('openwire')];
   const { active } = await pair.waitUntilProtected();
-  const runs = seeds.map(({ seed, hasXa }) => {
-    const { terms, steps } = faultProgram(seed, fault, hasXa);
-    return { title: `${hasXa ? 'XA ' : ''}seed ${seed}`, terms, steps, ...driver.run(steps, ports, terms) };
-  });
+  const runs = programs.map((program) => ({
+    ...program,
+    ...driver.run(program.steps, ports, program.terms),
+  }));
   await Promise.all(runs.map(({ atFault }) => atFault));
   if (fault === 'switchover') expect((await pair.run('switchover', active)).code).toBe(0);
   if (fault === 'kill') {
@@ -108,19 +126,15 @@ async function runRound({ driver, ours }: Setting, fault: Fault, seeds: Seed[]):
   return (await Promise.all(failures)).flat();
 }
 
-async function runWithFaults(setting: Setting, plain: number[], xa: number[]): Promise<string[]> {
-  const seeds = [
-    ...plain.map((seed) => ({ seed, hasXa: false })),
-    ...xa.map((seed) => ({ seed, hasXa: true })),
-  ];
+async function runWithFaults(setting: Setting, programs: FaultRun[]): Promise<string[]> {
   const failures: string[] = [];
-  const left = FAULTS.map((fault) => ({
+  const left = [...FAULTS, 'none' as const].map((fault) => ({
     fault,
-    seeds: seeds.filter(({ seed }) => FAULTS[seed % FAULTS.length] === fault),
+    waiting: programs.filter((program) => program.fault === fault),
   }));
-  while (left.some(({ seeds }) => seeds.length > 0))
-    for (const { fault, seeds } of left)
-      if (seeds.length > 0) failures.push(...(await runRound(setting, fault, seeds.splice(0, ROUND))));
+  while (left.some(({ waiting }) => waiting.length > 0))
+    for (const { fault, waiting } of left)
+      if (waiting.length > 0) failures.push(...(await runRound(setting, fault, waiting.splice(0, ROUND))));
   return failures;
 }
 
@@ -139,7 +153,10 @@ test('programs observe the same as with ActiveMQ and the last release, and keep 
     ...programs.failures,
     ...conversations.failures,
     ...xa.failures,
-    ...(await runWithFaults(setting, seedsUpTo(18), seedsUpTo(12))),
+    ...(await runWithFaults(setting, [
+      ...faultRuns(seedsUpTo(18), false),
+      ...faultRuns(seedsUpTo(12), true),
+    ])),
   ]);
 });
 
@@ -160,7 +177,7 @@ test(
 );
 
 test('300 programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
-  expectNone(await runWithFaults(await start(), seedsUpTo(300), []));
+  expectNone(await runWithFaults(await start(), faultRuns(seedsUpTo(300), false)));
 });
 
 test(
@@ -173,5 +190,14 @@ test(
 );
 
 test('120 XA programs keep the rules through a cut, a switchover or a kill', { tags: ['long'] }, async () => {
-  expectNone(await runWithFaults(await start(), [], seedsUpTo(120)));
+  expectNone(await runWithFaults(await start(), faultRuns(seedsUpTo(120), true)));
 });
+
+for (const { count, tags } of forms(14, 140))
+  test(
+    `${count} programs that behave like containers and managers get their work done`,
+    { tags },
+    async () => {
+      expectNone(await runWithFaults(await start(), containerRuns(seedsUpTo(count))));
+    },
+  );

@@ -5,11 +5,22 @@ import java.util.concurrent.atomic.*;
 import javax.jms.*;
 import javax.jms.Message;
 import org.apache.activemq.*;
+import org.apache.activemq.command.ActiveMQMessage;
 
-/** Runs the producers and consumers of fault-program.ts in threads, through a fault. Reports only broken rules. */
+/**
+ * Runs the producers and consumers of fault-program.ts and container-program.ts in threads, through a fault. Reports only broken rules.
+ * Some options of their steps:
+ *
+ *     perTransaction   each transaction has a consumer of its own
+ *     outage           all transactions fail for this long (ms), from the first message on
+ *     plain            the session works outside of the branches of its connection
+ *     failsAfter       a listener works for this long (ms) before it fails
+ *     expiresEvery     so often a message has a short time to live
+ */
 class FaultProgram extends Program {
   /** After the fault, a producer needs this many successes, and may have this many failures. */
   static final int SUCCESSES = 8, FAILURES_MAX = 3;
+  static final int SHORT_LIFE_MS = 200, LONG_LIFE_MS = 3_600_000;
   static final String END = "<end>";
 
   final Driver.Step terms;
@@ -18,6 +29,9 @@ class FaultProgram extends Program {
   final List<Thread> producers = new ArrayList<>(), consumers = new ArrayList<>();
   /** For each place with consumers, whether one of them has seen its last message. */
   final Map<String, CountDownLatch> ends = new ConcurrentHashMap<>();
+  /** The names of the letters that were taken from a shared dead-letter queue, by the queue that they have failed in. */
+  final Map<String, List<String>> sharedDead = new HashMap<>();
+  final AtomicLong outageSince = new AtomicLong();
   volatile boolean isStopping;
 
   FaultProgram(Driver.Step run) throws IOException {
@@ -39,6 +53,10 @@ class FaultProgram extends Program {
         MessageConsumer first = consumer(session, step);
         ends.putIfAbsent(step.get("from"), new CountDownLatch(1));
         consumers.add(work(step, () -> consume(session, first, step)));
+      }
+      case "listen" -> {
+        ends.putIfAbsent(step.get("from"), new CountDownLatch(1));
+        listen(session, step);
       }
       case "adapt" -> {
         // The adapter connects later, and the queue of a virtual topic collects from its first use on.
@@ -78,8 +96,12 @@ class FaultProgram extends Program {
     Destination to = destination(step.get("to"));
     MessageProducer producer = session.createProducer(to);
     var transactions = Transactions.of(this, session, step);
-    for (int round = 1, count = 0, successes = 0, failures = 0; successes < SUCCESSES; round++) {
-      boolean isOver = network.isOver, rollsBack = session.getTransacted() && isDue(step, "rollbackEvery", round);
+    // An XA session is transacted only within a branch, if its connection has `xaAckMode`.
+    boolean isTransacted = session.getTransacted() || transactions instanceof XaTransactions;
+    for (int round = 1, count = 0, successes = 0, failures = 0; successes < SUCCESSES || count < step.number("atLeast", 0); round++) {
+      boolean isOver = network.isOver, rollsBack = isTransacted && isDue(step, "rollbackEvery", round);
+      boolean expires = isDue(step, "expiresEvery", round);
+      producer.setTimeToLive(expires ? SHORT_LIFE_MS : 0);
       var names = new ArrayList<String>();
       var outcome = Ledger.Outcome.NOT_SENT;
       try {
@@ -87,17 +109,17 @@ class FaultProgram extends Program {
         for (int n = 0; n < step.number("batch", 1); n++) {
           names.add("<" + step.name() + "-" + ++count + ">");
           int priority = step.has("priorities") ? count * 7 % 9 + 1 : 4;
-          transactions.send(producer, message(session, names.get(n), step.number("size", 1)), priority);
+          transactions.send(producer, ownMessage(session, names.get(n), step.number("size", 1)), priority);
         }
         if (rollsBack) transactions.rollback();
         else {
           outcome = Ledger.Outcome.IN_DOUBT;
-          if (session.getTransacted()) transactions.commit();
-          outcome = step.has("async") ? Ledger.Outcome.NOT_AWAITED : Ledger.Outcome.CONFIRMED;
+          if (isTransacted) transactions.commit();
+          outcome = expires ? Ledger.Outcome.SHORT_LIVED : step.has("async") ? Ledger.Outcome.NOT_AWAITED : Ledger.Outcome.CONFIRMED;
           if (isOver) successes++;
         }
       } catch (JMSException failure) {
-        if (!session.getTransacted() || (isOver && ++failures > FAILURES_MAX)) throw failure;
+        if (!isTransacted || (isOver && ++failures > FAILURES_MAX)) throw failure;
         if (failure instanceof XaTransactions.RolledBack) outcome = Ledger.Outcome.NOT_SENT;
         transactions.rollback();
       }
@@ -114,6 +136,13 @@ class FaultProgram extends Program {
     return step.has(key) && round % step.number(key, 0) == 0;
   }
 
+  /** Several programs may share a dead-letter queue. */
+  Message ownMessage(Session session, String name, int size) throws JMSException {
+    Message message = message(session, name, size);
+    message.setStringProperty("job", job);
+    return message;
+  }
+
   static Message message(Session session, String name, int size) throws JMSException {
     Message message = session.createTextMessage("x".repeat(size));
     message.setJMSCorrelationID(name);
@@ -123,21 +152,32 @@ class FaultProgram extends Program {
   /** A transacted consumer passes each message on, so that it shows what was committed. */
   void consume(Session session, MessageConsumer consumer, Driver.Step step) throws Exception {
     String place = step.get("from");
-    MessageProducer out = session.getTransacted() ? session.createProducer(destination(step.get("out"))) : null;
+    MessageProducer out = step.has("out") ? session.createProducer(destination(step.get("out"))) : null;
     var transactions = Transactions.of(this, session, step);
     var batch = new ArrayList<Message>();
+    boolean isBrief = step.has("perTransaction");
+    if (isBrief) consumer.close();
     for (int round = 1; !isStopping || !batch.isEmpty(); ) {
+      // Its messages are checked when the program has ended.
+      if (transactions.isTrapped) ends.get(place).countDown();
       transactions.begin();
+      if (isBrief) consumer = consumer(session, step);
       Message message = isStopping ? null : consumer.receive(100);
       if (message != null) {
         note(place, message);
         batch.add(message);
       }
+      if (batch.isEmpty() && isBrief) consumer.close();
       if (batch.isEmpty()) transactions.endEmpty();
       if (batch.isEmpty() || (message != null && batch.size() < step.number("batch", 1))) continue;
-      boolean fails = isDue(step, "failEvery", round) && !batch.get(0).getJMSRedelivered();
+      boolean fails = isInOutage(step) || (isDue(step, "failEvery", round) && !batch.get(0).getJMSRedelivered());
       try {
-        if (out != null) for (Message one : batch) transactions.send(out, message(session, nameOf(one), 1), Message.DEFAULT_PRIORITY);
+        try {
+          transactions.afterReceiving();
+          if (out != null) for (Message one : batch) transactions.send(out, message(session, nameOf(one), 1), Message.DEFAULT_PRIORITY);
+        } finally {
+          if (isBrief) consumer.close();
+        }
         if (out != null && fails) transactions.rollback();
         else if (out != null) transactions.commit();
         else if (fails) session.recover();
@@ -152,6 +192,33 @@ class FaultProgram extends Program {
         consumer = consumer(session, step);
       }
     }
+  }
+
+  boolean isInOutage(Driver.Step step) {
+    long now = System.currentTimeMillis();
+    outageSince.compareAndSet(0, now);
+    return now < outageSince.get() + step.number("outage", 0);
+  }
+
+  void listen(Session session, Driver.Step step) throws JMSException {
+    MessageProducer out = session.createProducer(destination(step.get("out")));
+    var round = new AtomicInteger();
+    consumer(session, step).setMessageListener(message -> {
+      try {
+        if (isDue(step, "failEvery", round.incrementAndGet()) && !message.getJMSRedelivered()) {
+          ledger.seen(step.get("from"), message);
+          Thread.sleep(step.number("failsAfter", 0));
+          session.rollback();
+          return;
+        }
+        note(step.get("from"), message);
+        out.send(message(session, nameOf(message), 1));
+        session.commit();
+      } catch (TransactionRolledBackException comesAgain) {
+      } catch (JMSException | InterruptedException failure) {
+        if (!isStopping) report("failed=" + step.name() + ": " + failure);
+      }
+    });
   }
 
   void note(String place, Message message) throws JMSException {
@@ -197,19 +264,29 @@ class FaultProgram extends Program {
     try (Direct direct = new Direct(step.name())) {
       var sources = new LinkedHashMap<String, MessageConsumer>();
       sources.put("left", consumer(direct.session, step));
-      for (String key : List.of("out", "dead")) if (step.has(key)) sources.put(key, direct.session.createConsumer(destination(step.get(key))));
+      for (String key : List.of("out", "dead")) if (step.has(key)) sources.put(key, direct.session.createConsumer(destination(step.get(key)), isShared(step, key) ? "job = '" + job + "'" : null));
       var found = new HashMap<String, List<String>>();
+      if (step.has("sharesDead")) found.put("dead", sharedDeadOf(destination(step.get("from"))));
       Set<String> arrived = terms.has("keepsArrived") ? network.arrived : Set.of();
       // A message may be waiting for its redelivery, or on its way to the dead letters.
-      for (int attempt = 0; attempt == 0 || (attempt < 8 && ledger.lacksSome(step, found, arrived)); attempt++)
+      for (int attempt = 0; attempt == 0 || (attempt < 25 && ledger.lacksSome(step, found, arrived)); attempt++)
         for (var source : sources.entrySet()) {
           List<String> names = found.computeIfAbsent(source.getKey(), key -> new ArrayList<>());
           String end = direct.sendEnd(step.get(source.getKey().equals("left") ? "from" : source.getKey()));
-          for (Message next; !(next = source.getValue().receive(PATIENCE_MS)).getJMSMessageID().equals(end); ) names.add(nameOf(next));
+          for (Message next; !(next = source.getValue().receive(PATIENCE_MS)).getJMSMessageID().equals(end); )
+            (isShared(step, source.getKey()) ? sharedDeadOf(((ActiveMQMessage) next).getOriginalDestination()) : names).add(nameOf(next));
           Thread.sleep(attempt * 50);
         }
       for (String broken : ledger.brokenRules(step, found, arrived)) report(broken);
     }
+  }
+
+  static boolean isShared(Driver.Step check, String source) {
+    return source.equals("dead") && check.has("sharesDead");
+  }
+
+  List<String> sharedDeadOf(Destination queue) {
+    return sharedDead.computeIfAbsent("" + queue, key -> new ArrayList<>());
   }
 
   /** A connection without faults. */
@@ -224,8 +301,8 @@ class FaultProgram extends Program {
 
     /** Returns its ID. */
     String sendEnd(String place) throws JMSException {
-      Message end = message(session, END, 1);
-      session.createProducer(destination(place)).send(end, DeliveryMode.PERSISTENT, 0, 0);
+      Message end = ownMessage(session, END, 1);
+      session.createProducer(destination(place)).send(end, DeliveryMode.PERSISTENT, 0, LONG_LIFE_MS);
       return end.getJMSMessageID();
     }
 

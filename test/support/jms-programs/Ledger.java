@@ -4,7 +4,7 @@ import org.apache.activemq.command.ActiveMQMessage;
 
 /** What a program with a fault has sent and seen, and the rules that judge it. */
 class Ledger {
-  enum Outcome { CONFIRMED, NOT_AWAITED, IN_DOUBT, NOT_SENT }
+  enum Outcome { CONFIRMED, SHORT_LIVED, NOT_AWAITED, IN_DOUBT, NOT_SENT }
 
   record Batch(String to, List<String> names, Outcome outcome) {}
 
@@ -44,7 +44,9 @@ class Ledger {
       // Seeing a message in a transaction is not enough.
       List<String> kept = batch.names().stream().filter(name -> stored.containsKey(name) || (!check.has("out") && shown.containsKey(name))).toList();
       for (String name : batch.names()) {
-        boolean isConfirmed = batch.outcome() == Outcome.CONFIRMED || (batch.outcome() == Outcome.NOT_AWAITED && arrived.contains(name));
+        // A queue with a time to live keeps what has expired as a dead letter.
+        boolean mayExpire = check.has("mayExpire");
+        boolean isConfirmed = batch.outcome() == Outcome.CONFIRMED || (batch.outcome() == Outcome.SHORT_LIVED && mayExpire) || (batch.outcome() == Outcome.NOT_AWAITED && arrived.contains(name));
         String rule =
             isConfirmed && !kept.contains(name) ? "lost"
             : batch.outcome() == Outcome.IN_DOUBT && !kept.isEmpty() && !kept.contains(name) ? "partlyCommitted"
@@ -52,6 +54,8 @@ class Ledger {
             : stored.getOrDefault(name, 0) > 1 ? "storedTwice"
             : shown.getOrDefault(name, 0) > 1 ? "repeatedUnmarked"
             : ids.getOrDefault(check.get("from") + name, Set.of()).size() > 1 ? "idChanged"
+            : check.has("acknowledgesAll") && shown.containsKey(name) && found.get("left").contains(name) ? "acknowledgementLost"
+            : mayExpire ? null
             : dead.contains(name) && check.has("neverGivesUp") ? "deadLetter"
             : dead.contains(name) && !shown.containsKey(name) ? "deadUnseen"
             : null;

@@ -12,6 +12,10 @@ import org.apache.activemq.command.XATransactionId;
  *     joins      the connection that does every second send, beginning with the first
  *     recovers   the connection that finds each prepared branch, and ends it
  *     late       a rollback comes after the prepare
+ *     early      a rollback comes before the end, as from a timer
+ *     skips      there is no rollback after an end that has failed, as in Bitronix
+ *     resumes    a branch gives way after it has received: `always`, or `untilRollback` and again after the next commit
+ *     joinerCloses   a new connection does each send, and is closed before the branch ends
  */
 class XaTransactions extends Transactions {
   static final AtomicInteger count = new AtomicInteger();
@@ -23,6 +27,7 @@ class XaTransactions extends Transactions {
     }
   }
 
+  final Program program;
   final String job;
   final Driver.Step terms;
   final XAResource own;
@@ -32,11 +37,12 @@ class XaTransactions extends Transactions {
   MessageProducer joinedProducer;
   /** Null between two branches. */
   Xid xid;
-  boolean isAssociated, hasFailed;
+  boolean isAssociated, hasFailed, hasEndFailed, isAfterRollback;
   int sends;
 
   XaTransactions(Program program, Session session, XAResource own, Driver.Step terms) throws JMSException {
     super(session);
+    this.program = program;
     this.job = program.job;
     this.own = own;
     this.terms = terms;
@@ -64,14 +70,36 @@ class XaTransactions extends Transactions {
   void begin() throws JMSException {
     if (xid != null) return;
     xid = xidOf(job, "b" + count.incrementAndGet());
-    hasFailed = false;
+    hasFailed = hasEndFailed = false;
     sends = 0;
     attempt(() -> start(XAResource.TMNOFLAGS));
     // After `start`, the client forgets what the session has received.
     if (terms.has("suspends") && terms.has("from")) attempt(this::giveWay);
   }
 
+  void afterReceiving() throws JMSException {
+    if (terms.has("resumes") && (!isAfterRollback || terms.get("resumes").equals("always"))) attempt(this::giveWay);
+  }
+
+  void sendAndClose(MessageProducer like, Message message, int priority) throws JMSException {
+    var connection = (XAConnection) program.open(((FaultProgram) program).addresses(terms), "", "j" + count.incrementAndGet(), true);
+    try {
+      XASession joiner = connection.createXASession();
+      MessageProducer producer = joiner.createProducer(like.getDestination());
+      producer.setTimeToLive(like.getTimeToLive());
+      attempt(() -> joiner.getXAResource().start(xid, XAResource.TMJOIN));
+      super.send(producer, message, priority);
+      attempt(() -> joiner.getXAResource().end(xid, XAResource.TMSUCCESS));
+    } finally {
+      connection.close();
+    }
+  }
+
   void send(MessageProducer producer, Message message, int priority) throws JMSException {
+    if (terms.has("joinerCloses")) {
+      sendAndClose(producer, message, priority);
+      return;
+    }
     if (terms.has("suspends") && !terms.has("from")) attempt(this::giveWay);
     if (joined == null || sends++ % 2 == 1) {
       super.send(producer, message, priority);
@@ -99,11 +127,14 @@ class XaTransactions extends Transactions {
         throw failure.errorCode == XAException.XAER_RMFAIL ? new JMSException("in doubt: " + failure.getMessage()) : rolledBack(failure);
       }
     xid = null;
+    isAfterRollback = false;
   }
 
   void rollback() {
     if (xid == null) return;
-    boolean isPrepared = false;
+    boolean isPrepared = false, isEarly = terms.has("early") && isAssociated && !hasFailed;
+    isAfterRollback = true;
+    if (isEarly) promised(() -> own.rollback(xid));
     try {
       attempt(() -> end(terms.has("late") ? XAResource.TMSUCCESS : XAResource.TMFAIL));
       if (terms.has("late") && !hasFailed) {
@@ -112,7 +143,9 @@ class XaTransactions extends Transactions {
       }
     } catch (JMSException rolledBackAnyway) {
     }
-    promised(isPrepared ? () -> finisher().rollback(xid) : () -> own.rollback(xid));
+    boolean skips = terms.has("skips") && hasEndFailed;
+    isTrapped |= skips || (isEarly && terms.has("perTransaction"));
+    if (!isEarly && !skips) promised(isPrepared ? () -> finisher().rollback(xid) : () -> own.rollback(xid));
     xid = null;
   }
 
@@ -164,7 +197,9 @@ class XaTransactions extends Transactions {
   void end(int flag) throws XAException {
     if (!isAssociated) return;
     isAssociated = false;
+    hasEndFailed = true;
     own.end(xid, flag);
+    hasEndFailed = false;
   }
 
   interface Call {

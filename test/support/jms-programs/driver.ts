@@ -66,7 +66,7 @@ export class Driver {
   }
 
   run(steps: readonly Step[], ports: readonly number[], terms: Options): Run {
-    const name = `run${(this.#runs += 1)}x`;
+    const name = `${'frame' in terms ? 'fault' : 'compared'}${(this.#runs += 1)}x`;
     const observations: Observation[] = [];
     const on: Record<string, () => void> = {};
     const atFault = new Promise<void>((resolve) => (on['fault'] = resolve));

@@ -2,7 +2,7 @@
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { adapterQuery, clientOptions, MODES, query, sometimes, type Options, type Step } from './program.ts';
 
-export type Fault = 'cut' | 'switchover' | 'kill';
+export type Fault = 'cut' | 'switchover' | 'kill' | 'none';
 
 /** Where producers send, and the queues or subscriptions that get those messages. */
 const ROUTES = [
@@ -16,7 +16,7 @@ const ROUTES = [
 /** `terms`: see FaultyNetwork.java. `hasXa`: all its transactions are branches, with the options of XaTransactions.java. */
 export function faultProgram(
   seed: number,
-  fault: Fault,
+  fault: Exclude<Fault, 'none'>,
   hasXa: boolean,
 ): Readonly<{ terms: Options; steps: Step[] }> {
   const random = new SimRandom(seed);
