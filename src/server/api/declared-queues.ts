@@ -89,7 +89,7 @@ export const declaredQueuesEndpoint = endpoint({
       'only queues with this text in their name, or whose name matches this pattern with `*`; ignores case',
     stalled: '`yes`: only queues that are not moving',
     shared:
-      "`yes`: adds MQTT's durable shared subscriptions, named `$share/<queue>/<filter>`. They have no `details`",
+      "`yes`: adds MQTT's durable shared subscriptions, named `$share/<group>/<filter>`. They have no `details`",
     sort: `one of ${QUEUE_SORTS.join(', ')}. The highest number comes first; the default is name`,
     limit: 'maximum number of queues',
   },
