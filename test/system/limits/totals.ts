@@ -21,7 +21,11 @@ import { drainSession, endSession, subscribe } from './topics.ts';
 const COUNT = 4;
 const QUOTA_EXCEEDED = '0x97';
 
-const BOUNDS = { few: { messagesMax: COUNT }, small: { sizeMax: MIB }, fails: { failuresMax: COUNT } };
+const BOUNDS = {
+  few: { messagesMax: COUNT },
+  small: { sizeMax: MIB },
+  fails: { failuresMax: COUNT, redeliveryDelay: 0 },
+};
 const boundsFor = (prefix: string): string =>
   JSON.stringify(
     Object.fromEntries(Object.entries(BOUNDS).map(([name, bounds]) => [`${prefix}-${name}`, bounds])),
