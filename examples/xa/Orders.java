@@ -26,6 +26,8 @@ public class Orders {
     pair.setUniqueName("pair");
     pair.setClassName("org.apache.activemq.ActiveMQXAConnectionFactory");
     pair.getDriverProperties().setProperty("brokerURL", pairUrl);
+    pair.setUser(System.getenv("PAIR_USER")); // A trial needs no login.
+    pair.setPassword(System.getenv("PAIR_PASSWORD"));
     pair.setMaxPoolSize(2);
     pair.setUseTmJoin(false);
     pair.init();

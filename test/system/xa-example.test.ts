@@ -21,6 +21,8 @@ import { Site } from './limits/site.ts';
 
 const EXAMPLE = join(projectDirectory, 'examples/xa');
 const JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+/** As in a pair from `lockstep init`, every client must log in. */
+const LOGIN = { userName: 'shop', password: 'only-for-this-test' };
 /** The most orders for one round of faults. */
 const PORTION_MAX = 200;
 /** Each look at the database starts a process there. */
@@ -34,11 +36,12 @@ async function start() {
   const path = ['-cp', [directory, ...jars].join(':')];
   const flags = [...JVM.map((flag) => `-J${flag}`), '-proc:none', '-d', directory];
   const [site, database] = await Promise.all([
-    Site.start([]),
+    Site.start(['access.anonymous=deny']),
     startDatabase('postgres', ['-c', 'max_prepared_transactions=20']),
     promisify(execFile)('javac', [...flags, ...path, join(EXAMPLE, 'Orders.java')]),
   ]);
   await database.run('create table orders (item text)');
+  await site.pair.run('user add', site.active, [LOGIN.userName, '--password-stdin'], LOGIN.password);
   const servers = SERVERS.map((name) => `tcp://127.0.0.1:${site.port('openwire', name)}`);
   const urls = [
     `failover:(${servers.join()})?maxReconnectDelay=200&startupMaxReconnectAttempts=10`,
@@ -48,7 +51,7 @@ async function start() {
   onTestFailed(() => console.log(all.map(({ stderr }) => stderr.replace(/^\t.*\n/gm, '')).join('---\n')));
   const launch = async (n: number): Promise<ClientProcess> => {
     const program = new ClientProcess([
-      'java',
+      ...['env', `PAIR_USER=${LOGIN.userName}`, `PAIR_PASSWORD=${LOGIN.password}`, 'java'],
       ...JVM,
       options,
       ...path,
@@ -89,7 +92,7 @@ for (const { count, tags } of forms(200, 10_000))
       if (faults.has('server')) faults.delete(first === 'switchover' ? 'server' : 'switchover');
       // If the database fails while Bitronix 2.1.4 recovers a branch, that logs its commit as done, and rolls it back later.
       if (faults.has('database')) await expect.poll(() => countOf('orders'), POLL).toBe(round * size);
-      const sender = await XaClient.real(site.port('openwire'));
+      const sender = await XaClient.real(site.port('openwire'), LOGIN);
       const xid = xidOf(`portion ${round}`);
       const portion = orders.slice(round * size, (round + 1) * size);
       await sender.work(xid, { sends: portion.map((order) => ['orders', order]) });
@@ -119,7 +122,7 @@ for (const { count, tags } of forms(200, 10_000))
     ];
     await expect.poll(left, POLL).toEqual([0, [], 0]);
     console.log(`faults: ${JSON.stringify(totals)}`);
-    const reader = await XaClient.real(site.port('openwire'));
+    const reader = await XaClient.real(site.port('openwire'), LOGIN);
     await reader.consume('replies', await site.lengthOf('replies'), 2 * count);
     const rows = await database.run('select item from orders');
     const none = { missing: [], extra: [] };
