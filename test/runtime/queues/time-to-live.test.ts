@@ -1,5 +1,8 @@
 /** The setting `timeToLive`. Source: docs/reference/queues.md. */
 import { expect, test } from 'vitest';
+import { plainSubscription } from '../../../src/core/broker/index.ts';
+import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
+import { open } from '../../support/memory/broker-harness.ts';
 import { admissionFor } from '../../support/memory/connection-harness.ts';
 import { DestinationServer, submission } from './destination-harness.ts';
 
@@ -19,4 +22,14 @@ test.each([
   expect([server.broker.queues.get(name), admitted()]).toMatchObject([null, { expiresAt: expected }]);
   server.commit();
   expect(admitted()).toMatchObject({ expiresAt: expected });
+});
+
+test('a message has none if a durable shared subscription of MQTT gets it too', async () => {
+  const server = await DestinationServer.start({ queueSettings: { '*': { timeToLive: 10_000 } } });
+  const timeToLive = () => server.broker.expiryOf(submission('alarm', 'fire').content, 0);
+  server.commit({ type: 'defineQueue', origin: 'operator', ...plainQueue('archive', ['alarm']) });
+  expect(timeToLive()).toBe(10_000);
+  const subscriptions = [{ ...plainSubscription('alarm', 1), group: 'workers' }];
+  server.commit(open('worker'), { type: 'subscribe', clientId: 'worker', subscriptions });
+  expect(timeToLive()).toBeNull();
 });

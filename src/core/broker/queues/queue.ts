@@ -7,7 +7,7 @@
  * In `apply`, only state that is not replicated may depend on which clients are connected. Source: PROTOCOL.md §1 (state),
  * §2 Ack.
  */
-import { assert, NO_LIMIT, required } from '../../../base/index.ts';
+import { assert, NO_LIMIT, QUEUE_DEFAULTS, required } from '../../../base/index.ts';
 import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
 import type { FailedMessage } from '../operations/dead-letters.ts';
@@ -87,8 +87,9 @@ export class Queue implements Backlog, DispatchedQueue {
     return this.#record?.declared ?? null;
   }
 
+  /** Settings are for queues and JMS subscriptions, so no pattern reaches a shared subscription of MQTT. */
   get policy(): QueuePolicy {
-    return this.#context.policyOf(this.declared);
+    return this.kind === 'shared' ? QUEUE_DEFAULTS : this.#context.policyOf(this.declared);
   }
 
   /** Null unless it is durable. */
