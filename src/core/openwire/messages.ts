@@ -125,13 +125,15 @@ function inflated({ kind, content }: OpenWireMessage, sizeMax: number): Buffer |
 /**
  * Returns the ID for a delivery. Clients hide a message if they have seen its fields before, and some ignore `textView`.
  * `place`: unique, and ending in two numbers. It gives the fields unless the message has an ID of OpenWire.
+ * `mayHaveCopies`: its queue may have others with that ID, so it gets the fields of its place too.
  */
 export function deliveryIdOf(
   { messageId, isFromJms }: DeliveredJms,
   place: () => string,
   brokerSequence: number,
+  mayHaveCopies = false,
 ): DeliveryId {
-  const own = isFromJms ? OWN_ID.exec(messageId ?? '') : null;
+  const own = isFromJms && !mayHaveCopies ? OWN_ID.exec(messageId ?? '') : null;
   const [, connection = '', session, value, sequence] =
     own ?? OWN_ID.exec(place().replace(/:(\d+):(\d+)$/, ':0:$2:$1')) ?? [];
   return {

@@ -354,6 +354,8 @@ export class Consumer extends JmsConsumer {
       jms,
       () => headers.messageId(message.opId) ?? `ID:lockstep:${sender.connection}:${this.client.delivered}:0`,
       this.#sequenceOf(message),
+      // Several queues can fail at their copies of one message. Only a client with failover looks for repeats.
+      host.info.isFaultTolerant && unacked?.source.hasDeadLetters === true && isDeadLetter(message),
     );
     const sentTo =
       message.address === this.node.destination?.address ? null : writtenAddress(message.address, naming);

@@ -292,6 +292,27 @@ test('a dead letter has the whole cause and its origin on the other server too, 
   );
 });
 
+test('two dead letters with one message ID have that ID as text, and differ in the fields by which clients find repeats', async () => {
+  const pair = await AmqpPair.start();
+  const client = await OpenWireClient.connect(pair);
+  const message = client.message('q', 'a');
+  const terms = { deadLetterQueue: 'dead' };
+  await pair.commit(
+    ...['q', 'r'].map(
+      (name) => ({ type: 'defineQueue', origin: 'operator', ...plainQueue(name), terms }) as const,
+    ),
+  );
+  await client.request({ ...message, destination: { kind: 'queue', name: 'q,r' } });
+  for (const name of ['q', 'r'])
+    await pair.commit({ type: 'fail', name, numbers: [0], why: 'it threw', isFinal: true, at: 5 });
+  await client.consume('dead');
+  const [one, other] = client.messages.map(({ messageId }) => messageId);
+  expect([one.producerId, one.sequence]).not.toEqual([other.producerId, other.sequence]);
+  const { producerId, sequence } = message.messageId;
+  const text = [producerId.connection, producerId.session, producerId.value, sequence].join(':');
+  expect([one.textView, other.textView]).toEqual([text, text]);
+});
+
 test('a transaction that has only received does not time out, even if it acknowledges at once', async () => {
   const pair = await AmqpPair.start({ amqp: { transactionTimeout: 2_000 } });
   await pair.fill('q', 'a');
