@@ -25,7 +25,7 @@ export class OwnQueues {
     return name === this.#receipts || name.startsWith(RECORD) || this.isForBacklog(name);
   }
 
-  /** Returns the queue through which the messages for a subscription or a named dead-letter queue pass. */
+  /** Returns the queue through which the messages for a subscription or a shared dead-letter queue pass. */
   forBacklog(subscription: string): string {
     return this.#backlogPrefix + createHash('sha256').update(subscription).digest('hex').slice(0, 16);
   }

@@ -162,7 +162,7 @@ async function remove(name: string, flags: QueueFlags): Promise<void> {
   if (isRemovable)
     await confirm(
       flags,
-      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
+      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetterQueue === deadLetterQueueOf(name) ? 0 : row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
       'deleting it',
     );
   const report = await sendCommand(flags, { type: 'delete', name });

@@ -113,7 +113,7 @@ export async function reportHolders(
 ): Promise<void> {
   if (report.unreturned) {
     console.error(
-      `left ${countWithNoun(report.unreturned, 'message')} that a client sent here, or whose queue is gone or not yours. Create that queue, or use \`lockstep queue move\``,
+      `left ${countWithNoun(report.unreturned, 'message')} that a client sent here, or whose queue is another one, gone or not yours. Create that queue, or use \`lockstep queue move\``,
     );
     process.exitCode = exitCode('refused');
   }

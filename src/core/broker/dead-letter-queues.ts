@@ -1,9 +1,17 @@
 /**
- * Knows which queues have dead letters. Those of a queue go to `DLQ.<queue>`, or to the *named* dead-letter queue of its setting
- * `deadLetterQueue`. A queue is such a one as long as the setting of any queue matches its name.
+ * Knows where the dead letters of each queue go, and whose each dead letter is. The setting `deadLetterQueue` names the queue, and
+ * `DLQ.<queue>` is its default. A queue has dead letters if it has such a default name, or while the setting of any queue matches it.
  */
 import { matchesPattern } from '../../base/index.ts';
-import { deadLetterQueueOf, isDeadLetterQueue, sourceQueueOf } from './operations/dead-letters.ts';
+import {
+  DEAD_LETTER_FORMS,
+  deadLetterQueueOf,
+  isDeadLetterQueue,
+  sourceQueueOf,
+  trustedOriginOf,
+  type DeadLetterForm,
+} from './operations/dead-letters.ts';
+import type { MessageContent } from './operations/message.ts';
 import type { QueueOrigin, QueueTerms } from './operations/queue-terms.ts';
 
 type Queue = Readonly<{
@@ -12,11 +20,11 @@ type Queue = Readonly<{
   queue: Readonly<{ length: number }>;
 }>;
 
-/** `origin`: only the dead letters of this queue are meant. */
-type MessagePlace = Readonly<{ name: string; origin?: string }>;
+/** `isOwn`: only these messages are meant, because the queue also has the dead letters of others. */
+type MessagePlace = Readonly<{ name: string; isOwn?: (content: MessageContent) => boolean }>;
 
 export class DeadLetterQueues {
-  /** Changes whenever the result of `isNamed` may change. */
+  /** Changes whenever the result of `isShared` may change. */
   version = 0;
   /** The values of the setting without and with a `*`, each with the number of queues that have it. */
   readonly #names = new Map<string, number>();
@@ -45,43 +53,76 @@ export class DeadLetterQueues {
     return before === 0 || before + change === 0 ? [value] : [];
   }
 
-  isNamed(name: string): boolean {
+  /** True if a setting names it, so that it may get the dead letters of several queues. */
+  isShared(name: string): boolean {
     // Only subscriptions and the server's own queues have a # in their names.
     if (name.includes('#')) return false;
     return this.#names.has(name) || [...this.#patterns.keys()].some((one) => matchesPattern(name, one));
   }
 
-  /** True for both kinds. */
   has(name: string): boolean {
-    return isDeadLetterQueue(name) || this.isNamed(name);
+    return isDeadLetterQueue(name) || this.isShared(name);
   }
 
-  /** Returns the named queue that gets the dead letters of this one; null if `DLQ.<name>` does. */
-  namedFor(name: string): string | null {
+  /** Returns the queue that gets the dead letters of this one, and the form in which the journal's operations store them. */
+  targetOf(name: string): Readonly<{ name: string; form: DeadLetterForm }> {
     const { terms, origin } = this.#queueOf(name) ?? {};
-    const pattern = terms?.deadLetterQueue;
     // The dead letters of a temporary queue end with it, and count towards its owner's quota.
-    if (pattern === undefined || origin === 'temporary' || this.has(name)) return null;
-    const named = pattern.replace('*', () => name);
-    return named.includes('#') ? null : named;
+    const pattern = origin === 'temporary' ? undefined : terms?.deadLetterQueue;
+    const chosen = pattern === undefined || this.has(name) ? null : pattern.replace('*', () => name);
+    return chosen === null || chosen.includes('#')
+      ? { name: deadLetterQueueOf(name), form: DEAD_LETTER_FORMS.byDefault }
+      : { name: chosen, form: DEAD_LETTER_FORMS.bySetting };
+  }
+
+  /** True if an existing queue has chosen this one for its dead letters. */
+  isChosen(name: string): boolean {
+    const isTargetBy = (pattern: string): boolean => {
+      const [before = '', after = ''] = pattern.split('*');
+      return this.targetOf(name.slice(before.length, name.length - after.length)).name === name;
+    };
+    return (
+      this.#names.has(name) ||
+      [...this.#patterns.keys()].some((one) => matchesPattern(name, one) && isTargetBy(one))
+    );
+  }
+
+  /** Returns the queue whose default dead-letter queue this is. Null if it is none, or only has such a name, as `DLQ.ALL` may. */
+  ownerOf(name: string): string | null {
+    const source = sourceQueueOf(name);
+    return source !== name && (this.#queueOf(source) !== null || !this.isShared(name)) ? source : null;
+  }
+
+  /** Returns the queue in which a message of the queue `name` has failed; null if there is none. A client can't choose it. */
+  originOf(name: string, content: MessageContent): string | null {
+    return trustedOriginOf(content) ?? this.ownerOf(name);
   }
 
   /**
-   * Returns where the messages are that an operator means by this name. While `DLQ.<queue>` has none, it stands for that queue's
-   * dead letters in the named queue. If the queue is itself a named one, it stands for all its messages.
+   * Returns where the messages are that an operator means by this name. `DLQ.<queue>` stands for that queue's dead letters: those under
+   * that name, and then those in its target. For a shared dead-letter queue, it stands for all its messages.
    */
   locate(name: string): MessagePlace {
     const source = sourceQueueOf(name);
-    if (source === name || this.#queueOf(name)?.queue.length) return { name };
-    if (this.isNamed(source)) return { name: source };
-    const named = this.isNamed(name) ? null : this.namedFor(source);
-    return named === null ? { name } : { name: named, origin: source };
+    if (source === name) return { name };
+    const hasMessages = Boolean(this.#queueOf(name)?.queue.length);
+    if (!hasMessages && this.isShared(source)) return { name: source };
+    if (this.ownerOf(name) === null) return { name };
+    const found = hasMessages ? name : this.targetOf(source).name;
+    if (!this.isShared(found)) return { name: found };
+    return { name: found, isOwn: (content) => this.originOf(found, content) === source };
   }
 
-  /** Returns the queue that has the dead letters of this one, and no others. */
-  ownOf(name: string): string {
+  /** Returns the queue whose messages count as the dead letters of this one. */
+  countedFor(name: string): string {
     const own = deadLetterQueueOf(name);
     const place = this.locate(own);
-    return place.origin === undefined ? place.name : own;
+    return place.isOwn === undefined ? place.name : own;
+  }
+
+  /** The same for a command that deletes them all. Returns null if other queues share it. */
+  ownOf(name: string): string | null {
+    const counted = this.countedFor(name);
+    return counted === name || !this.isShared(counted) ? counted : null;
   }
 }

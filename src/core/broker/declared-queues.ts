@@ -8,14 +8,10 @@ import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/k
 import { DeadLetterQueues } from './dead-letter-queues.ts';
 import { FailureBursts } from './failure-bursts.ts';
 import {
-  asDeadLetter,
-  asNamedDeadLetter,
-  DEAD_LETTER_SETTINGS,
   type DeadLetter,
   deadLetterQueueOf,
   type FailedMessage,
   isDeadLetterQueue,
-  NAMED_DEAD_LETTER_SETTINGS,
   sourceQueueOf,
 } from './operations/dead-letters.ts';
 import {
@@ -52,7 +48,7 @@ export const isSameSelection = (a: DeclaredQueue, b: DeclaredQueue): boolean =>
   a.terms?.selector === b.terms?.selector &&
   (a.terms?.isNoLocal === true) === (b.terms?.isNoLocal === true);
 
-/** The consumers of a queue that a client creates come after it. Those of its named dead-letter queue may not. */
+/** The consumers of a queue that a client creates come after it. Those of its shared dead-letter queue may not. */
 function spreadsTopics(
   previous: DeclaredQueueView | null,
   { settings, terms, origin }: DeclaredQueueView,
@@ -322,18 +318,14 @@ export class DeclaredQueues {
     const exhausted = deadLetters.filter(({ isExhausted }) => isExhausted).length;
     const source = exhausted === 0 ? null : this.get(letter.queue);
     if (source !== null) this.bursts.count(source.queue, exhausted, letter.at);
-    const named = this.deadLetterQueues.namedFor(letter.queue);
-    const name = named ?? deadLetterQueueOf(letter.queue);
+    const { name, form } = this.deadLetterQueues.targetOf(letter.queue);
     if (this.get(name) === null) {
-      if (named === null) this.declare({ name, settings: DEAD_LETTER_SETTINGS }, opId, origin);
-      else this.declare({ name, settings: NAMED_DEAD_LETTER_SETTINGS }, opId, 'automatic');
+      this.declare({ name, settings: form.settings }, opId, form.origin ?? origin);
       this.onFirstDeadLetter?.(name);
     }
-    const [marked, limits] =
-      named === null ? [asDeadLetter, 'keep' as const] : [asNamedDeadLetter, 'overfill' as const];
     for (const [n, { message, annotations }] of deadLetters.entries()) {
       const id = { seq: opId.seq, index: opId.index + n };
-      this.#add(name, new Message(id, marked(message.content, letter)), annotations, limits);
+      this.#add(name, new Message(id, form.mark(message.content, letter)), annotations, form.limits);
     }
   }
 

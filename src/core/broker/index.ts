@@ -22,11 +22,10 @@ export { isInternalAddress } from './topics/internal-address.ts';
 export { UnackedDelivery, type GroupMember, type LostConsumer } from './queues/unacked-deliveries.ts';
 export { isSameSelection, type DeclaredQueueView } from './declared-queues.ts';
 export {
-  asDeadLetter,
+  DEAD_LETTER_FORMS,
   DEAD_LETTER_SETTINGS,
   deadLetterQueueOf,
   ALREADY_RECEIVED,
-  asNamedDeadLetter,
   fromDeadLetter,
   trustedOriginOf,
   isDeadLetter,

@@ -111,15 +111,15 @@ export class SpaceLimits {
     return true;
   }
 
-  /** A named dead-letter queue may serve all queues, so only its share of the disk stops them. */
+  /** The limits of a dead-letter queue stop only the queue in its name. It may serve all others, so only its share of the disk stops them. */
   #fullDeadLettersOf({ name, terms }: DeclaredQueue): Backlog | null {
-    const named =
+    const own = this.#queues.deadLettersOf(name)?.name;
+    const target =
       terms?.deadLetterQueue !== undefined && this.isTight
-        ? this.#queues.deadLetterQueues.namedFor(name)
-        : null;
-    const found = named ?? this.#queues.deadLettersOf(name)?.name;
-    const letters = found === undefined ? null : this.#state.registry.queue(found);
-    return letters && (named === null ? this.isFull(letters) : this.#isAtShare(letters)) ? letters : null;
+        ? this.#queues.deadLetterQueues.targetOf(name).name
+        : own;
+    const letters = target === undefined ? null : this.#state.registry.queue(target);
+    return letters && (target === own ? this.isFull(letters) : this.#isAtShare(letters)) ? letters : null;
   }
 
   #isAtShare(backlog: Backlog): boolean {

@@ -105,7 +105,7 @@ export type QueueReport = QueueFacts & {
     oldestAt: number | null;
     readers: number;
     deadLetters: number;
-    /** The named queue that gets its dead letters. Such a queue has its own name here. */
+    /** The shared queue that gets its dead letters. Such a queue has its own name here. */
     deadLetterQueue?: string | undefined;
   }>;
 

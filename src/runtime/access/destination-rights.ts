@@ -39,26 +39,26 @@ export function collectedTopicsOf(address: string, { queues }: QueueTopics): rea
   const own = [...new Set([name, sourceQueueOf(name)])].flatMap(
     (one) => queues().get(one)?.settings.filters ?? [],
   );
-  return queues().deadLetterQueues.isNamed(name)
-    ? [...own, ...(namedTopicsOf(queues()).get(name) ?? [])]
+  return queues().deadLetterQueues.isShared(name)
+    ? [...own, ...(sharedTopicsOf(queues()).get(name) ?? [])]
     : own;
 }
 
 /** By the list of all queues, which each change replaces. */
-const namedTopics = new WeakMap<object, ReadonlyMap<string, ReadonlySet<string>>>();
+const sharedTopics = new WeakMap<object, ReadonlyMap<string, ReadonlySet<string>>>();
 
-/** Returns the filters of the queues that send to each named dead-letter queue. */
-function namedTopicsOf(queues: Broker['queues']): ReadonlyMap<string, ReadonlySet<string>> {
-  const known = namedTopics.get(queues.all());
+/** Returns the filters of the queues that send to each dead-letter queue. */
+function sharedTopicsOf(queues: Broker['queues']): ReadonlyMap<string, ReadonlySet<string>> {
+  const known = sharedTopics.get(queues.all());
   if (known !== undefined) return known;
   const found = new Map<string, Set<string>>();
   for (const { name, settings } of queues.all()) {
-    const named = queues.deadLetterQueues.namedFor(name);
-    if (named === null) continue;
+    if (settings.filters.length === 0) continue;
+    const target = queues.deadLetterQueues.targetOf(name).name;
     for (const filter of settings.filters)
-      found.set(named, (found.get(named) ?? new Set<string>()).add(filter));
+      found.set(target, (found.get(target) ?? new Set<string>()).add(filter));
   }
-  namedTopics.set(queues.all(), found);
+  sharedTopics.set(queues.all(), found);
   return found;
 }
 

@@ -169,7 +169,10 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const { resolver } = this.#deps;
     const automatic = automaticQueue(name);
     // A program may wait for the first dead letter of any queue.
-    if (isDeadLetterQueue(owner) || owner === name || !this.#changes.willExist(owner)) {
+    const isAwaited =
+      (owner !== name && !isDeadLetterQueue(owner) && this.#changes.willExist(owner)) ||
+      this.#context.broker.queues.deadLetterQueues.isChosen(name);
+    if (!isAwaited) {
       if (!QUEUE_NAME.test(name)) return refusals.queueName();
       if (!this.#deps.autoQueues.enabled) return refusals.notCreated();
       const noMemory = this.quotas.whyNoMemory(automatic);

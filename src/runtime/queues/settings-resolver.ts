@@ -38,8 +38,8 @@ export type SettingsResolverDeps = Readonly<{
   durableSubscriptions?: Pick<DurableSubscriptionOptions, 'whenFull'>;
   patterns: () => QueuePatterns;
   hasQueue?: (name: string) => boolean;
-  /** As `DeadLetterQueues.isNamed`. */
-  isNamedForDeadLetters?: (name: string) => boolean;
+  /** As `DeadLetterQueues.isShared`. */
+  isSharedDeadLetterQueue?: (name: string) => boolean;
   /** As `FormatsInUse.isCurrent`. Absent: always. */
   isCurrent?: () => boolean;
 }>;
@@ -125,9 +125,9 @@ export class SettingsResolver {
 
   /** Dead letters may use the disk. Those in `DLQ.<name>` have neither backoff nor direct delivery. */
   #defaultsOf({ name }: DeclaredQueue): QueueSettingValues {
-    const isNamed = this.#deps.isNamedForDeadLetters?.(name) === true;
-    if (!isDeadLetterQueue(name)) return isNamed ? { ...QUEUE_DEFAULTS, ...NO_LIMITS } : QUEUE_DEFAULTS;
-    const failuresMax = isNamed ? QUEUE_DEFAULTS.failuresMax : DEAD_LETTER_SETTINGS.failuresMax;
+    const isShared = this.#deps.isSharedDeadLetterQueue?.(name) === true;
+    if (!isDeadLetterQueue(name)) return isShared ? { ...QUEUE_DEFAULTS, ...NO_LIMITS } : QUEUE_DEFAULTS;
+    const failuresMax = isShared ? QUEUE_DEFAULTS.failuresMax : DEAD_LETTER_SETTINGS.failuresMax;
     return { ...QUEUE_DEFAULTS, ...NO_LIMITS, failuresMax, redeliveryDelay: 0, directDelivery: false };
   }
 
@@ -160,16 +160,16 @@ export class SettingsResolver {
     }));
   }
 
-  /** The longest pattern comes first. A named dead-letter queue drops messages only if a pattern for such queues says so. */
+  /** The longest pattern comes first. A shared dead-letter queue drops messages only if a pattern for such queues says so. */
   #matching(name: string, section: string, entries: readonly (readonly [string, SomeSettings])[]): Layer[] {
-    const isNamed = (one: string): boolean => this.#deps.isNamedForDeadLetters?.(one) === true;
+    const isShared = (one: string): boolean => this.#deps.isSharedDeadLetterQueue?.(one) === true;
     return entries
       .filter(([pattern]) => matchesPattern(name, pattern))
       .sort(([a], [b]) => b.length - a.length || (a < b ? -1 : 1))
       .map(([pattern, values]) => ({
         source: `${section}.${JSON.stringify(pattern)}`,
         values:
-          isNamed(name) && !isNamed(pattern.replaceAll('*', ''))
+          isShared(name) && !isShared(pattern.replaceAll('*', ''))
             ? only(values, (key) => key !== 'whenFull')
             : values,
       }));

@@ -279,7 +279,7 @@ export class ServerCore {
       durableSubscriptions: Object.assign(this.#durableSubscriptions, settings.durableSubscriptions),
       patterns: () => this.#patterns,
       hasQueue: (name) => broker.queues.get(name) !== null,
-      isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+      isSharedDeadLetterQueue: (name) => broker.queues.deadLetterQueues.isShared(name),
       isCurrent,
     }));
     const sweep = {

@@ -15,6 +15,7 @@ import {
   trustedOriginOf,
   isInternalAddress,
   readMessage,
+  type MessageContent,
   type MessageQueue,
   type QueuedMessage,
 } from '../../core/broker/index.ts';
@@ -48,7 +49,7 @@ export const browsedMessageSchema = messageSchema.extend({
   deadLetter: z
     .object({ at: timestamp, why: z.string(), queue: z.string().optional() })
     .optional()
-    .describe('When and why it became a dead letter. In a named dead-letter queue, also where.'),
+    .describe('When and why it became a dead letter. In a shared dead-letter queue, also where.'),
 });
 type BrowsedMessage = z.infer<typeof browsedMessageSchema>;
 
@@ -124,7 +125,7 @@ function* readPage(
       next = queued.number + 1;
       continue;
     }
-    matcher ??= new MessageMatcher(headers, { ...conditions, origin: found.origin }, found.hasDeadLetters);
+    matcher ??= new MessageMatcher(headers, { ...conditions, isOwn: found.isOwn }, found.hasDeadLetters);
     const steps = matcher.stepsFor(queued);
     if (isVisible(queued) && matcher.matches(queued)) {
       messages.push(browsedViewOf(queued, found.hasDeadLetters, headers.toWall));
@@ -132,7 +133,7 @@ function* readPage(
     }
     next = queued.number + 1;
     // Without conditions, the size of a page limits the work.
-    if (isSearch || found.origin !== undefined || !isVisible(queued)) yield steps;
+    if (isSearch || found.isOwn !== undefined || !isVisible(queued)) yield steps;
   }
 }
 
@@ -158,8 +159,7 @@ export const payloadEndpoint = endpoint({
     const found = find(server, where);
     if ('kind' in found) return found;
     const queued = found.queue?.get(number) ?? null;
-    const isOfOther =
-      queued !== null && found.origin !== undefined && trustedOriginOf(queued.message) !== found.origin;
+    const isOfOther = queued !== null && found.isOwn?.(queued.message) === false;
     if (queued === null || !isVisible(queued) || isOfOther)
       return refusedResult('LS_QUEUE_NO_MESSAGE', queueApiErrors.LS_QUEUE_NO_MESSAGE(number));
     const { payload } = toMqtt(queued.message);
@@ -190,19 +190,22 @@ const auditEntry = ({ source, name }: Where, part: string): AuditEntry => ({
   why: `${SOURCE_TEXTS[source]} ${quoted(name)}${part}`,
 });
 
-/** `queue`: null for the dead letters of a queue that never had any. `origin`: see `MessagePlace`. */
-type Found = Readonly<{ queue: MessageQueue | null; hasDeadLetters: boolean; origin?: string | undefined }>;
+/** `queue`: null for the dead letters of a queue that never had any. `isOwn`: see `MessagePlace`. */
+type Found = Readonly<{
+  queue: MessageQueue | null;
+  hasDeadLetters: boolean;
+  isOwn?: ((content: MessageContent) => boolean) | undefined;
+}>;
 
 function locate({ queues }: ServerContext['broker'], typed: string): Found {
-  const { name, origin } = queues.deadLetterQueues.locate(typed);
+  const { name, isOwn } = queues.deadLetterQueues.locate(typed);
   return {
     queue: queues.get(name)?.queue ?? null,
     hasDeadLetters: queues.deadLetterQueues.has(name),
-    origin,
+    isOwn,
   };
 }
 
-/** The sessions from which this server reads the queues of forwards belong to no client, so they are not found. */
 function find({ broker, connections, profile }: ServerContext, { source, name }: Where): Found | ApiRefusal {
   if (source === 'session') {
     const session = broker.sessionOf(name) ?? connections.connectionOf(name)?.session ?? null;

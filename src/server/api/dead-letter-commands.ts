@@ -6,17 +6,24 @@ import type { ServerContext } from '../context.ts';
 import { changeWork, type ChangeResult, type CommandWork } from './message-command.ts';
 import { RepeatCounter } from './repeat-counter.ts';
 
-/** Returns the action for a move. From a named dead-letter queue to itself, each message returns to its own queue. */
+/** Returns the action for a move. From a queue's dead letters to that queue, it is a return, which sends no message to another than its origin. */
 export function moveAction(
   { broker }: Pick<ServerContext, 'broker'>,
   { from, to }: Readonly<{ from: string; to: string }>,
   operator: Permissions | null,
 ): ChangeAction | null {
   const { deadLetterQueues } = broker.queues;
-  const { name, origin } = deadLetterQueues.locate(from);
-  if (name !== to) return { type: 'move', to };
-  if (origin !== undefined || !deadLetterQueues.isNamed(to)) return null;
-  return { type: 'return', mayEnter: (queue) => operator === null || mayUse(operator, ['manage', queue]) };
+  const { name, isOwn } = deadLetterQueues.locate(from);
+  if (name !== to)
+    return from === deadLetterQueueOf(to)
+      ? { type: 'return', mayEnter: (queue) => queue === to }
+      : { type: 'move', to };
+  if (isOwn !== undefined || !deadLetterQueues.isShared(to)) return null;
+  return {
+    type: 'return',
+    mayEnter: (queue) =>
+      broker.queues.get(queue) !== null && (operator === null || mayUse(operator, ['manage', queue])),
+  };
 }
 
 /** `queue`: the name of the declared queue that they came from. `operator`: null if it may manage all queues. */

@@ -34,10 +34,14 @@ export function* listDeadLetters(
 ): SlicedWork<z.infer<typeof deadLetterSchema>[]> {
   const found: z.infer<typeof deadLetterSchema>[] = [];
   // The queue is looked up after each pause, because a standby may have replaced its store.
-  const from = (number: number) =>
-    broker.queues.get(broker.queues.deadLetterQueues.ownOf(name))?.queue.from(number) ?? null;
+  const letters = broker.queues.deadLetterQueues.countedFor(name);
+  const from = (number: number) => broker.queues.get(letters)?.queue.from(number) ?? null;
   for (let queued = from(0); queued !== null; queued = from(queued.number + 1)) {
     const { message } = queued;
+    if (letters !== name && broker.queues.deadLetterQueues.originOf(letters, message) !== name) {
+      yield 1 + message.bytes / STEP_BYTES;
+      continue;
+    }
     const { content, letter } = fromDeadLetter(message.content);
     const { address, payload } = toMqtt(content);
     const jms = content.header && jmsViewOf(content, { count: 0, bytes: 0 });

@@ -58,11 +58,11 @@ export const declaredQueueSchema = z.object({
   fill: fillSchema,
   oldestAt: timestamp.nullable().describe('When the oldest message arrived.'),
   readers: z.number().describe('Number of connected clients that read the queue.'),
-  deadLetters: z.number().describe('Those in `DLQ.<name>`. For a named dead-letter queue, its messages.'),
+  deadLetters: z.number().describe('Those in `DLQ.<name>`. For a shared dead-letter queue, its messages.'),
   deadLetterQueue: z
     .string()
     .optional()
-    .describe('The named queue that gets its dead letters. Such a queue has its own name here.'),
+    .describe('The shared queue that gets its dead letters. Such a queue has its own name here.'),
   ...queueFacts,
   burstAt: timestamp
     .optional()
@@ -237,14 +237,17 @@ const isShared = (
   origin !== 'temporary' &&
   (!isDeadLetterQueue(name) ||
     origin === 'operator' ||
-    (origin === 'automatic' && queues.get(sourceQueueOf(name)) === null));
+    (queues.get(sourceQueueOf(name)) === null &&
+      (origin === 'automatic' || queues.deadLetterQueues.isShared(name))));
 
 function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
   const found = broker.queues.get(name);
   const { queue, terms, origin = 'profile' } = found ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
   const { deadLetterQueues } = broker.queues;
-  const deadLetterQueue = deadLetterQueues.isNamed(name) ? name : deadLetterQueues.namedFor(name);
+  const deadLetterQueue = [name, deadLetterQueues.targetOf(name).name].find((one) =>
+    deadLetterQueues.isShared(one),
+  );
   return {
     name,
     state: queue === undefined ? 'waits' : isInProfile || origin !== 'profile' ? 'ready' : 'leftOver',
@@ -256,8 +259,8 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,
     readers: broker.queues.readersOf(name).filter(({ isAttached }) => isAttached).length,
-    deadLetters: broker.queues.get(deadLetterQueues.ownOf(name))?.queue.length ?? 0,
-    ...(deadLetterQueue !== null && { deadLetterQueue }),
+    deadLetters: broker.queues.get(deadLetterQueues.countedFor(name))?.queue.length ?? 0,
+    ...(deadLetterQueue !== undefined && { deadLetterQueue }),
   };
 }
 

@@ -25,7 +25,7 @@ export const heldShape = {
     .number()
     .optional()
     .describe(
-      "Number of messages that stay in a named dead-letter queue, because they have failed in no queue, or in one that is gone or not the operator's.",
+      "Number of messages that stay in a dead-letter queue, because they have failed in no queue, in another one, or in one that is gone or not the operator's.",
     ),
 };
 

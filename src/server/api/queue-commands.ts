@@ -139,7 +139,8 @@ async function removeAll(
   const found = sharedQueue(server, body.name);
   if (found === null) return unknown(body.name);
   const isOfLetters = body.type === 'purge' && body.deadLetters === true;
-  const letters = server.broker.queues.get(server.broker.queues.deadLetterQueues.ownOf(body.name));
+  const own = server.broker.queues.deadLetterQueues.ownOf(body.name);
+  const letters = own === null ? null : server.broker.queues.get(own);
   const prepared = refuseIfPrepared(
     server.broker,
     body.type !== 'purge' ? [found, letters] : [isOfLetters ? letters : found],
@@ -248,6 +249,7 @@ async function pause(server: ServerContext, found: DeclaredQueueView, body: Paus
 
 async function purge(server: ServerContext, body: Purge, tally: MessageTally): Promise<QueueResult> {
   const name = body.deadLetters === true ? server.broker.queues.deadLetterQueues.ownOf(body.name) : body.name;
+  if (name === null) return doneResult({ messages: 0, isFull: false });
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {
     const found = server.broker.queues.get(name);
@@ -269,8 +271,10 @@ async function deleteQueue(
   tally: MessageTally,
 ): Promise<QueueResult> {
   const { drops, dropMonitor } = server;
-  // A profile may name the dead-letter queue too.
-  const letters = [deadLetterQueueOf(name)].filter((one) => !isInProfile(server, one));
+  // The profile, or the setting of another queue, may name the dead-letter queue too.
+  const letters = [deadLetterQueueOf(name)].filter(
+    (one) => !isInProfile(server, one) && !server.broker.queues.deadLetterQueues.isShared(one),
+  );
   dropMonitor.flush(name);
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => [

@@ -41,7 +41,7 @@ export const taskRequestSchema = z.discriminatedUnion('type', [
       .boolean()
       .optional()
       .describe(
-        "For a move to a named dead-letter queue, with the role `decide`: each message has failed in the queue that OpenWire's `originalDestination` names.",
+        "For a move to a shared dead-letter queue, with the role `decide`: each message has failed in the queue that OpenWire's `originalDestination` names.",
       ),
   }),
   z.strictObject({ type: z.literal('delete'), ...choice, all }),

@@ -286,7 +286,7 @@ export class DestinationServer {
       autoQueues,
       mqtt,
       patterns: () => this.#settings.queueSettings ?? {},
-      isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+      isSharedDeadLetterQueue: (name) => broker.queues.deadLetterQueues.isShared(name),
     });
     const metadataOf = (context: ConnectionContext): ReplicatedMetadata =>
       new ReplicatedMetadata({ broker, clock, proposals: context, now: () => context.pairClock.now() });

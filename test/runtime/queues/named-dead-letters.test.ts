@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { DEAD_LETTER_SETTINGS, trustedOriginOf, type Op } from '../../../src/core/broker/index.ts';
 import type { QueuePatterns } from '../../../src/runtime/queues/index.ts';
+import { plainQueue } from '../../../src/runtime/queues/stored-settings.ts';
 import { DestinationServer, numbered } from './destination-harness.ts';
 
 const SHARED = 'ActiveMQ.DLQ';
@@ -95,5 +96,22 @@ test.each(['.dead', '.dead.*'])(
     expect(isMarked()).toBe(true);
     commit({ type: 'endQueue', name: 'q0' });
     expect(isMarked()).toBe(false);
+  },
+);
+
+test.each([
+  ['DLQ.*', 'DLQ.q', 'DLQ.other'],
+  [SHARED, SHARED, 'other'],
+  ['*.dead', 'q.dead', 'other.dead'],
+])(
+  'with %s and without autoQueues, a program may wait at %s, but not at %s',
+  async (deadLetterQueue, name, other) => {
+    const server = await DestinationServer.start({ autoQueues: { enabled: false } });
+    const terms = deadLetterQueue === 'DLQ.*' ? {} : { deadLetterQueue };
+    server.commit({ type: 'defineQueue', origin: 'operator', ...plainQueue('q'), terms });
+    expect([name, other].map((one) => server.destinations.ensureQueue(one)?.refusal)).toEqual([
+      undefined,
+      'unknown',
+    ]);
   },
 );

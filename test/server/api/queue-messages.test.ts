@@ -511,6 +511,33 @@ test("DLQ.<queue> stands for that queue's part of a shared dead-letter queue", a
   expect(['a', 'b'].map(textsIn)).toEqual([['a0'], []]);
 });
 
+/** `b` names `DLQ.a`, which then has a dead letter of each. */
+function withBorrowedDefault() {
+  const failed = (name: string): Op[] => [
+    ...sends(name, [`of ${name}`]),
+    { type: 'fail', name, numbers: [0], why: 'it threw', isFinal: true, at: 5 },
+  ];
+  return operator({ ...queue('b'), terms: { deadLetterQueue: 'DLQ.a' } }, ...failed('a'), ...failed('b'));
+}
+
+test.each([
+  ['still names it', []],
+  ['no longer names it', [queue('b')]],
+])('a return leaves the dead letters of another queue in DLQ.<queue>, if that queue %s', async (_, ops) => {
+  const { pair, api, wait, textsIn } = await withBorrowedDefault();
+  for (const op of ops) await pair.commit(op);
+  await wait(api().request('POST /declared-queues', { type: 'return', name: 'a' }));
+  expect(['a', 'b', 'DLQ.a'].map(textsIn)).toEqual([['of a'], [], ['of b']]);
+});
+
+test('two queues that share DLQ.<queue> each find and remove only their own dead letters', async () => {
+  const { run, textsIn } = await withBorrowedDefault();
+  expect((await run({ type: 'find', name: 'DLQ.b' })).found).toEqual([1]);
+  await run({ type: 'delete', name: 'DLQ.a', all: true });
+  await run({ type: 'move', name: 'DLQ.b', to: 'b', all: true });
+  expect(['a', 'b', 'DLQ.a'].map(textsIn)).toEqual([[], ['of b'], []]);
+});
+
 test('a dead letter keeps its queue when it is moved or imported into a shared dead-letter queue', async () => {
   const { pair, run, textsIn } = await withSharedDeadLetters();
   const { text } = await run({ type: 'export', name: 'dead' });

@@ -64,7 +64,7 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
     autoQueues: profile.autoQueues,
     mqtt: { queueMessagesMax: 9, queueSizeMax: 1e6, queueWhenFull: 'dropOldest' },
     patterns: () => profile.queueSettings,
-    isNamedForDeadLetters: (name) => broker.queues.deadLetterQueues.isNamed(name),
+    isSharedDeadLetterQueue: (name) => broker.queues.deadLetterQueues.isShared(name),
   });
   const api = new EndpointHarness({
     ...{ broker, clock, connections, profile, drops, replication, resolver },

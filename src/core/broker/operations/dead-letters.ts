@@ -5,6 +5,7 @@
  */
 import type { QueueSettings } from './declared-queue.ts';
 import type { Message, MessageContent } from './message.ts';
+import type { QueueOrigin } from './queue-terms.ts';
 import { userProperty, withUserProperties } from './user-properties.ts';
 
 export { deadLetterQueueOf, isDeadLetterQueue, sourceQueueOf } from '../../../base/index.ts';
@@ -16,13 +17,6 @@ export const DEAD_LETTER_SETTINGS: QueueSettings = {
   qos: 2,
   bounds: { messages: 1_000_000, bytes: 1024 ** 3, whenFull: 'dropOldest' },
   failuresMax: 0,
-};
-
-/** The same for one that the setting `deadLetterQueue` names. It takes dead letters above its limits. */
-export const NAMED_DEAD_LETTER_SETTINGS: QueueSettings = {
-  ...DEAD_LETTER_SETTINGS,
-  qos: 1,
-  bounds: { ...DEAD_LETTER_SETTINGS.bounds, whenFull: 'refuse' },
 };
 
 /** A message that has left its queue to become a dead letter, with the annotations that consumers have added. */
@@ -46,24 +40,49 @@ const propertiesOf = ({ queue, why, at }: DeadLetter) => ({
   [TIME]: new Date(at).toISOString(),
 });
 
-/** Adds user properties that record which queue the message was in, and why and when it was removed. */
-export const asDeadLetter = (content: MessageContent, letter: DeadLetter): MessageContent => ({
-  ...content,
-  properties: withUserProperties(content.properties, propertiesOf(letter)),
-});
+/** How a dead letter is stored, and how it starts a queue that is missing. */
+export type DeadLetterForm = Readonly<{
+  /** Adds user properties that record which queue the message was in, and why and when it was removed. */
+  mark: (content: MessageContent, letter: DeadLetter) => MessageContent;
+  limits: 'keep' | 'overfill';
+  settings: QueueSettings;
+  /** Absent: the operation decides. */
+  origin?: QueueOrigin;
+}>;
 
-/** The same for a named dead-letter queue. It has no expiry, because that queue may become an ordinary one again. */
-export const asNamedDeadLetter = (content: MessageContent, letter: DeadLetter): MessageContent => ({
-  ...content,
-  properties: withUserProperties(content.properties, {
-    ...propertiesOf(letter),
-    [REASON]: letter.why || undefined,
-  }),
-  expiresAt: null,
-  hasTrustedOrigin: true,
-});
+/** Both are part of the journal's format, because released operations have these effects. Readers treat them alike. */
+export const DEAD_LETTER_FORMS = {
+  /** The name of its queue tells its origin. */
+  byDefault: {
+    mark: (content, letter) => ({
+      ...content,
+      properties: withUserProperties(content.properties, propertiesOf(letter)),
+    }),
+    limits: 'keep',
+    settings: DEAD_LETTER_SETTINGS,
+  },
+  /** It has no expiry, because its queue may become an ordinary one again. */
+  bySetting: {
+    mark: (content, letter) => ({
+      ...content,
+      properties: withUserProperties(content.properties, {
+        ...propertiesOf(letter),
+        [REASON]: letter.why || undefined,
+      }),
+      expiresAt: null,
+      hasTrustedOrigin: true,
+    }),
+    limits: 'overfill',
+    settings: {
+      ...DEAD_LETTER_SETTINGS,
+      qos: 1,
+      bounds: { ...DEAD_LETTER_SETTINGS.bounds, whenFull: 'refuse' },
+    },
+    origin: 'automatic',
+  },
+} satisfies Record<string, DeadLetterForm>;
 
-/** Returns the queue in which a message of a named dead-letter queue has failed; null if a client has sent it there. */
+/** Returns the origin that the server has recorded; null if it has recorded none. See `DeadLetterQueues.originOf`. */
 export const trustedOriginOf = (content: MessageContent): string | null =>
   content.hasTrustedOrigin ? userProperty(content.properties, QUEUE) : null;
 

@@ -56,7 +56,7 @@ export type MessageContent = Readonly<{
   arrivedAt?: number | undefined;
   /** Absent in an MQTT message. If present, only `core/translation` can read the payload. Copy it with the payload. */
   header?: MessageHeader | undefined;
-  /** The server has put it into a named dead-letter queue, so no client has written its origin. Needs format 7. */
+  /** The server has put it into a shared dead-letter queue, so no client has written its origin. Needs format 7. */
   hasTrustedOrigin?: true | undefined;
 }>;
 

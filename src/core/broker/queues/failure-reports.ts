@@ -2,7 +2,6 @@
  * Collects the messages of a declared queue that readers could not process, on the active server, and turns them into
  * `requeue` operations.
  */
-import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
@@ -12,9 +11,9 @@ type Failure = Pick<
   'why' | 'isCounted' | 'isFinal' | 'annotations' | 'delayMs'
 >;
 
-/** True if a message of this queue becomes a dead letter when it has failed this often. */
-export const hasFailedTooOften = ({ name, settings }: DeclaredQueue, failures: number): boolean =>
-  settings.failuresMax > 0 && failures >= settings.failuresMax && !isDeadLetterQueue(name);
+/** True if a message that is not a dead letter becomes one when it has failed this often. */
+export const hasFailedTooOften = ({ settings }: DeclaredQueue, failures: number): boolean =>
+  settings.failuresMax > 0 && failures >= settings.failuresMax;
 
 export class FailureReports {
   #failures: (Failure & Readonly<{ numbers: number[] }>)[] = [];

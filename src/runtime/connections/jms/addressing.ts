@@ -235,7 +235,7 @@ export class Addressing {
         why: 'only OpenWire and STOMP clients create the queues of virtual topics. Give the queue the topic as its `from`',
         isCertain: true,
       };
-    if (queues.deadLetterQueues.isNamed(name)) return null;
+    if (queues.deadLetterQueues.isShared(name)) return null;
     const foreign = foreignQueueName(name);
     if (foreign?.isCertain === true || !name.includes('/') || !written.startsWith('queue://')) return foreign;
     if (name.startsWith('/'))

@@ -4,15 +4,11 @@
  */
 import { sourceQueueOf, turnsOf, type Clock } from '../../../base/index.ts';
 import {
-  asDeadLetter,
-  asNamedDeadLetter,
+  DEAD_LETTER_FORMS,
   DEAD_LETTER_SETTINGS,
   storedSizeOf,
-  deadLetterQueueOf,
   fromDeadLetter,
-  isDeadLetterQueue,
   queueAddress,
-  trustedOriginOf,
   type Broker,
   type DeclaredQueueView,
   type MessageContent,
@@ -70,8 +66,7 @@ export function leaving(
   queue: string,
   stored: MessageContent,
 ): MovedMessage {
-  const isOwn = isDeadLetterQueue(queue) && !queues.deadLetterQueues.isNamed(queue);
-  const origin = trustedOriginOf(stored) ?? (isOwn ? sourceQueueOf(queue) : null);
+  const origin = queues.deadLetterQueues.originOf(queue, stored);
   if (origin === null && !queues.deadLetterQueues.has(queue))
     return { content: stored, letter: null, origin };
   const { content, letter } = fromDeadLetter(stored);
@@ -93,10 +88,10 @@ export function deadLetterSpace(
   { queues }: Pick<Broker, 'queues'>,
   name: string,
 ): (bytes: number) => boolean {
-  const named = queues.deadLetterQueues.namedFor(name);
-  const letters = queues.get(named ?? deadLetterQueueOf(name));
-  if (named !== null && letters?.settings.bounds.whenFull !== 'dropOldest') return () => true;
-  const { bounds } = letters?.settings ?? DEAD_LETTER_SETTINGS;
+  const target = queues.deadLetterQueues.targetOf(name);
+  const letters = queues.get(target.name);
+  const { bounds } = letters?.settings ?? target.form.settings;
+  if (target.form.limits === 'overfill' && bounds.whenFull !== 'dropOldest') return () => true;
   let [messages, bytes] = [letters?.queue.length ?? 0, letters?.queue.bytes ?? 0];
   return (more) =>
     (messages += 1) <= bounds.messages &&
@@ -110,19 +105,19 @@ export function entering(
   { content: given, letter, origin }: MovedMessage,
 ): MessageContent {
   const content = withStoredHops(given, null);
-  const isNamed = broker.queues.deadLetterQueues.isNamed(name);
+  const { deadLetterQueues } = broker.queues;
   const cause = { why: letter?.why ?? 'an operator put it here', at: letter?.at || pairClock.now() };
-  if (isNamed && origin !== null) return asNamedDeadLetter(content, { queue: origin, ...cause });
-  const owner = broker.queues.get(isNamed ? name : sourceQueueOf(name));
+  if (origin !== null && deadLetterQueues.isShared(name))
+    return DEAD_LETTER_FORMS.bySetting.mark(content, { queue: origin, ...cause });
+  const queue = deadLetterQueues.ownerOf(name);
+  const owner = broker.queues.get(queue ?? name);
   const addressed =
     owner?.settings.readers !== 'clients' || !content.address.startsWith(queueAddress(''))
       ? content
       : owner.origin === 'subscription'
         ? withOriginalTopic(content)
         : withQueue(content, owner.name);
-  return isDeadLetterQueue(name) && !isNamed
-    ? asDeadLetter(addressed, { queue: sourceQueueOf(name), ...cause })
-    : addressed;
+  return queue === null ? addressed : DEAD_LETTER_FORMS.byDefault.mark(addressed, { queue, ...cause });
 }
 
 /** Collects the operations that add messages to a queue. Use it only within `decide`. */

@@ -23,7 +23,7 @@ export type ChangeAction = Readonly<
   | SetAside
 >;
 
-/** Moves each message of a named dead-letter queue to its own queue. */
+/** Moves each dead letter to the queue in which it has failed, if `mayEnter` allows that queue. */
 type Return = Readonly<{ type: 'return'; mayEnter: (queue: string) => boolean }>;
 
 /** Makes dead letters of the messages, also in the backlog of a forward. */
@@ -49,7 +49,7 @@ export class MessageChange {
   /** Number of messages that stay because a consumer has them, and the first of these. */
   held = 0;
   readonly heldNumbers: number[] = [];
-  /** Number of messages that a return leaves, because their queue is not known, is gone, or is not the operator's. */
+  /** Number of messages that a return leaves, because their queue is not known, or may not be entered. */
   unreturned = 0;
   obstacle: Obstacle | null = null;
   /** The queue that the last message was meant for. */
@@ -139,9 +139,8 @@ export class MessageChange {
     const left = leaving(context.broker, this.search.name, queued.message.content);
     const moved = 'to' in action && action.trustsOrigins === true ? withSentOrigin(left) : left;
     const to = action.type === 'return' ? moved.origin : action.to;
-    const mayEnter = (queue: string): boolean =>
-      action.type !== 'return' || (context.broker.queues.get(queue) !== null && action.mayEnter(queue));
-    return to !== null && mayEnter(to) ? { to, content: entering(context, to, moved) } : null;
+    const mayEnter = action.type !== 'return' || (to !== null && action.mayEnter(to));
+    return to !== null && mayEnter ? { to, content: entering(context, to, moved) } : null;
   }
 
   /** Adds the numbers of the messages that the operations change to `taken`. */

@@ -3,7 +3,6 @@ import { STEP_BYTES } from '../../../base/index.ts';
 import {
   cachedFieldsOf,
   fromDeadLetter,
-  trustedOriginOf,
   isSelected,
   queuedBytes,
   stepsToSelect,
@@ -25,8 +24,8 @@ export type MessageConditions = Readonly<{
   text?: string | undefined;
   /** A part of its body, headers or properties, in upper or lower case. */
   anywhere?: string | undefined;
-  /** The queue in which a message of a named dead-letter queue has failed. */
-  origin?: string | undefined;
+  /** See `DeadLetterQueues.locate`. */
+  isOwn?: ((content: MessageContent) => boolean) | undefined;
   /** Wall times. A dead letter has arrived when it became one. */
   arrivedBefore?: number | undefined;
   arrivedAfter?: number | undefined;
@@ -85,8 +84,8 @@ export class MessageMatcher {
   }
 
   hasOrigin(queued: QueuedMessage): boolean {
-    const { origin } = this.#conditions;
-    return origin === undefined || trustedOriginOf(queued.message) === origin;
+    const { isOwn } = this.#conditions;
+    return isOwn === undefined || isOwn(queued.message);
   }
 
   /** A message whose arrival was not recorded is in no period. */

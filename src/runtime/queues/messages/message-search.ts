@@ -58,13 +58,13 @@ export class MessageSearch {
   constructor(deps: Deps, choice: MessageChoice) {
     const { numbers, from = 0, before = Infinity } = choice;
     const { deadLetterQueues } = deps.broker.queues;
-    const { name: queue, origin } = deadLetterQueues.locate(choice.queue);
+    const { name: queue, isOwn } = deadLetterQueues.locate(choice.queue);
     this.hasDeadLetters = deadLetterQueues.has(queue);
     this.#deps = deps;
     this.#choice = choice;
     this.#queue = deps.broker.queues.get(queue)?.queue;
     this.#numbers = numbers && [...new Set(numbers)].filter((number) => number >= from).sort((a, b) => b - a);
-    this.#matcher = new MessageMatcher(deps.broker.headers, { ...choice, origin }, this.hasDeadLetters);
+    this.#matcher = new MessageMatcher(deps.broker.headers, { ...choice, isOwn }, this.hasDeadLetters);
     this.name = queue;
     this.queueId = queueIdOf(deps.broker, queue);
     this.next = from;

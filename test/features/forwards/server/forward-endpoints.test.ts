@@ -1,7 +1,7 @@
 /** Commands for forwards, with a desk that has no other system. */
 import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../../src/core/broker/index.ts';
-import { asDeadLetter } from '../../../../src/core/broker/operations/dead-letters.ts';
+import { DEAD_LETTER_FORMS } from '../../../../src/core/broker/operations/dead-letters.ts';
 import type { ForwardAdmin, ForwardStatus } from '../../../../src/features/forwards/runtime/index.ts';
 import { COMMIT_MS_MAX } from '../../../../src/server/commit-timeout.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
@@ -26,9 +26,9 @@ function server(
 ) {
   const content = { address: 'plant/3', payload: Buffer.from('warm'), properties: NO_PROPERTIES };
   const letter = { queue: 'forward/cloud', why: 'no number', at: 1_000_000 };
-  const message = { content: asDeadLetter(content as never, letter) };
+  const message = { content: DEAD_LETTER_FORMS.byDefault.mark(content as never, letter) };
   const queues = {
-    deadLetterQueues: { ownOf: (name: string) => `DLQ.${name}` },
+    deadLetterQueues: { countedFor: (name: string) => `DLQ.${name}`, originOf: () => letter.queue },
     get: (name: string) =>
       name === 'DLQ.forward/cloud'
         ? { queue: { from: (number: number) => (number === 0 ? { number, message } : null) } }

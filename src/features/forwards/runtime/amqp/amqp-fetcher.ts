@@ -11,7 +11,7 @@ import {
   type IncomingLink,
 } from '../../../../core/amqp/index.ts';
 import {
-  asDeadLetter,
+  DEAD_LETTER_FORMS,
   deadLetterQueueOf,
   NO_PROPERTIES,
   queueAddress,
@@ -189,7 +189,7 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     const letter = { queue, why: `fetched by the forward ${link.target.name}, but ${why}`, at };
     return {
       delivery,
-      content: asDeadLetter({ ...content, expiresAt: null, arrivedAt: at }, letter),
+      content: DEAD_LETTER_FORMS.byDefault.mark({ ...content, expiresAt: null, arrivedAt: at }, letter),
       deadLetterQueue: deadLetterQueueOf(queue),
     };
   }
