@@ -1,8 +1,7 @@
 /** Publishes messages of this server itself, like those of a client with QoS 1. */
 import type { Clock } from '../base/index.ts';
-import { NO_PROPERTIES } from '../core/broker/index.ts';
+import { NO_PROPERTIES, type Refused } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
-import type { Refused } from '../runtime/connections/index.ts';
 import type { ServerCore } from '../runtime/server/index.ts';
 
 const CHECK_MS = 20;

@@ -98,7 +98,6 @@ export {
   totalOf,
   type DropReason,
   type Drops,
-  type QueueRefusal,
 } from './queues/drops.ts';
 export {
   CLIENT_DROP_REASONS,
@@ -155,3 +154,4 @@ export { hasLossMark, hasQos2InFlight, LOSS_MARK } from './sessions/lost-subscri
 export { CLIENT_DROP_RULES, DROP_CHOICES, QUEUE_DROP_RULES, type DropRule } from './queues/drop-rules.ts';
 export { MESSAGE_MEMORY_BYTES } from './checkpoint/checkpoint-tracker.ts';
 export type { DeliveryMemory } from './queues/consumer-capacity.ts';
+export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } from './refusal.ts';

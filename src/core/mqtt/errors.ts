@@ -26,7 +26,7 @@ export const mqttErrors = {
   LS_MQTT_NOT_OFFERED: (what: string, why: string) =>
     `sent ${what}, which this server does not support: ${why}`,
   LS_MQTT_RETAINED: (limit: string) =>
-    `sent a message to retain, but ${limit}. The message was refused; with QoS 0, it was delivered but not retained. Clear retained messages that are no longer needed, or raise the limit`,
+    `sent a message to retain, but ${limit}. The message was refused; with QoS 0, it was delivered but not retained`,
   LS_MQTT_VERSION: (version: string) =>
     `uses ${version}, which this server does not support. Use MQTT 5, 3.1.1 or 3.1`,
   LS_MQTT_CLIENT_ID: (assignsClientIds: boolean) =>

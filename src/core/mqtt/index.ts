@@ -43,6 +43,7 @@ export {
   type DeliveryEncoder,
   type SessionLimits,
   type MqttSessionDeps,
+  type RetainableMessage,
   type SubscriptionMemory,
   type NegotiatedSettings,
 } from './session/index.ts';

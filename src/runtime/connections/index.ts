@@ -6,7 +6,7 @@
 export { Connections, type ConnectionsDeps } from './connections.ts';
 export { type ConnectionsStats } from './connections-stats.ts';
 export { type Connection } from './connection.ts';
-export { isPermanent, type Admission, type Refused } from './admission.ts';
+export { Admission } from './admission.ts';
 export { type BrokerPlugin } from './broker-plugin.ts';
 export { type ConnectionContext } from './connection-context.ts';
 export { type JmsClient } from './jms/jms-client.ts';

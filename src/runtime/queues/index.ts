@@ -7,7 +7,6 @@ export { profileQueues, queuesFrom } from './stored-settings.ts';
 export { forgetDuplicateIds, withCurrentId } from './duplicate-detection.ts';
 export { DropTotals } from './drop-totals.ts';
 export { MessageExpirySweep, createExpirySweep, type SweptQueue } from './message-expiry.ts';
-export { MessageAdmission, queueRefusals } from './refusal.ts';
 export {
   AUTO_QUEUE_DEFAULTS,
   type AutoQueueOptions,

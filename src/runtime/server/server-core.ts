@@ -33,7 +33,7 @@ import {
   jmsProtocols,
   Connections,
   mqttProtocol,
-  type Admission,
+  Admission,
   type AmqpOptions,
   type StompOptions,
   type MqttOptions,
@@ -52,11 +52,9 @@ import {
   DiskShares,
   DispatchTimer,
   ForwardIntake,
-  MessageAdmission,
   QueueDeclarer,
   QueueMessages,
   DropTotals,
-  queueRefusals,
   createExpirySweep,
   SettingsResolver,
   SettingsSweep,
@@ -98,7 +96,7 @@ export type ServerSettings = Readonly<{
   stomp?: StompOptions;
   /** Decides who may connect, by the users and rules of this broker. */
   access: (broker: Broker) => AccessController;
-  clients: Omit<MqttProtocolDeps, 'options' | 'memory' | 'pair' | 'queueRefusal'>;
+  clients: Omit<MqttProtocolDeps, 'options' | 'memory' | 'pair' | 'admission'>;
   paging: PagingSizes;
   /** As in `ConnectionsDeps`. */
   deliveryBytesMax?: number | undefined;
@@ -298,12 +296,11 @@ export class ServerCore {
       onDeclared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
-    const queueRefusal = queueRefusals(broker, temporarySizeQuota(autoQueues, broker, clock));
     const isDiskFull = (): boolean => replication.pipeline.isDiskFull();
-    const admission = new MessageAdmission({
+    const admission = new Admission({
       broker,
       options: settings.mqtt,
-      queueRefusal,
+      isOverQuota: temporarySizeQuota(autoQueues, broker, clock),
       isDiskFull,
       whyNoMemory: (op) => this.connections.memoryGate.admit(op),
     });
@@ -370,7 +367,7 @@ export class ServerCore {
       deliveryBytesMax: settings.deliveryBytesMax,
       capacities: { own: settings.capacity, ofStandby: () => this.pair.standbyCapacity },
       protocols: {
-        mqtt: mqttProtocol({ options: settings.mqtt, memory, pair, queueRefusal, ...settings.clients }),
+        mqtt: mqttProtocol({ options: settings.mqtt, memory, pair, admission, ...settings.clients }),
         jms: (context) => (late.jms = new JmsService({ ...jms, memory }, context)),
       },
       plugins: [

@@ -16,6 +16,7 @@ import {
   mqttProtocol,
   type MqttOptions,
 } from '../../../src/runtime/connections/index.ts';
+import { Admission } from '../../../src/runtime/connections/admission.ts';
 import { portOf } from './listener-fixture.ts';
 import { accessTo, defaultOptions, ManualProposals } from '../../support/memory/connection-harness.ts';
 
@@ -44,7 +45,13 @@ export async function serve(
         memory,
         options: chosen,
         pair: () => '',
-        queueRefusal: () => null,
+        admission: new Admission({
+          broker,
+          options: chosen,
+          isOverQuota: () => false,
+          isDiskFull: () => false,
+          whyNoMemory: () => null,
+        }),
         peerReference: () => null,
         self: { version: '0', heapBytes: () => 0, pair: () => null },
       }),

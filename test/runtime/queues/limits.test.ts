@@ -5,9 +5,9 @@
  */
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../src/base/index.ts';
-import { SELECTOR_STEPS_MAX, type Op } from '../../../src/core/broker/index.ts';
+import { SELECTOR_STEPS_MAX, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
 import type { QueueHandle } from '../../../src/runtime/connections/index.ts';
-import { queueRefusals } from '../../../src/runtime/queues/index.ts';
+import { admissionFor } from '../../support/memory/connection-harness.ts';
 import { DestinationServer, numbered, Receiver, SENDER, submission } from './destination-harness.ts';
 
 const LONG = 'a'.repeat(60_000);
@@ -50,7 +50,8 @@ test('a transaction above the work of its selectors is refused before any is eva
   expect([commit(2), server.textsIn(name)]).toEqual(['accepted', ['long', 'long']]);
   // It gets an entry of its own.
   expect(server.broker.costOf({ type: 'submit', sender: SENDER, at: 0, ...long })).toBeGreaterThan(1_000);
-  const refusal = queueRefusals(server.broker);
+  const refusal = (content: MessageContent) =>
+    admissionFor(server.context).whyNot(content, '', true)?.reason ?? null;
   expect(refusal(long.content)).toBeNull();
   for (let n = 0; n < 8; n += 1) topicReceiver(server, COSTLY);
   expect(refusal(long.content)).toBe('selectors');

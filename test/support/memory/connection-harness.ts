@@ -25,7 +25,7 @@ import {
   type MqttOptions,
   type MqttProtocolDeps,
 } from '../../../src/runtime/connections/index.ts';
-import { MessageAdmission, queueRefusals } from '../../../src/runtime/queues/index.ts';
+import { Admission } from '../../../src/runtime/connections/admission.ts';
 import { REPLAY_BATCH } from '../../../src/runtime/connections/mqtt/retained-sender.ts';
 import { ACCESS_DEFAULTS, AccessController, type AccessOptions } from '../../../src/runtime/access/index.ts';
 import type { Proposals } from '../../../src/runtime/proposals.ts';
@@ -401,7 +401,13 @@ export class ConnectionHarness {
           memory: this.memory,
           options: chosen,
           pair: () => label,
-          queueRefusal: queueRefusals(broker),
+          admission: new Admission({
+            broker,
+            options: chosen,
+            isOverQuota: () => false,
+            isDiskFull: () => this.proposals.isDiskFull(),
+            whyNoMemory: (op) => this.connections.memoryGate.admit(op),
+          }),
           peerReference: ({ transport }) => `peer.example:${transport}`,
           replayBatch,
           self: { version: '1.2.3', heapBytes: () => this.heapBytes, pair: () => this.pair },
@@ -500,11 +506,11 @@ export const pubcompPacket = (packetId: number): Buffer => packetOf(0x70, number
 export const disconnectPacket = (): Buffer => Buffer.from([0xe0, 0]);
 
 /** Returns the admission for a plugin of the harness, whose context has all options of MQTT. */
-export const admissionFor = (context: ConnectionContext): MessageAdmission =>
-  new MessageAdmission({
+export const admissionFor = (context: ConnectionContext): Admission =>
+  new Admission({
     broker: context.broker,
     options: context.options as MqttOptions,
-    queueRefusal: queueRefusals(context.broker),
+    isOverQuota: () => false,
     isDiskFull: () => context.isDiskFull(),
     whyNoMemory: context.whyNoMemory,
   });

@@ -33,12 +33,6 @@ const APPLIES_TO: Partial<Record<DropReason, (name: string) => boolean>> = {
 export const dropReasonsOf = (name: string): DropReason[] =>
   DROP_REASONS.filter((reason) => APPLIES_TO[reason]?.(name) ?? true);
 
-/**
- * Why a message is refused. `unknown`: its topic names a queue that does not exist. `selectors`: see selector-budget.ts.
- * `quota`: the temporary queues of its recipient's user are full.
- */
-export type QueueRefusal = 'unknown' | 'tooLarge' | 'selectors' | 'quota';
-
 export const NO_DROPS: Drops = {
   full: 0,
   tooLarge: 0,

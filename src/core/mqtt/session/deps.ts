@@ -2,15 +2,7 @@
  * The dependencies of `MqttSession`: this server's limits, and the mechanisms with which clients prove their
  * identity.
  */
-import type {
-  MessageContent,
-  Op,
-  QueueBounds,
-  QueueRefusal,
-  RetainedBounds,
-  RetainedCandidate,
-  TopicLimits,
-} from '../../broker/index.ts';
+import type { MessageContent, Op, QueueBounds, Refused, TopicLimits } from '../../broker/index.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import type { PublishCache } from '../publish-cache.ts';
 import type { Reason } from '../reasons.ts';
@@ -26,7 +18,7 @@ export type SessionLimits = Readonly<{
   aliasMax: number;
   /** How long a session may outlive its connection. `NEVER_EXPIRES`: no limit. */
   sessionExpirySecondsMax: number;
-  /** Maximum lifetime of a message; 0: no limit. */
+  /** Maximum lifetime of a will; 0: no limit. */
   messageExpirySecondsMax: number;
   /** The highest keep-alive; 0: no limit. */
   keepAliveSecondsMax: number;
@@ -35,12 +27,17 @@ export type SessionLimits = Readonly<{
   subscriptionsMax: number;
   /** For MQTT 3.1.1, which can't refuse a message that the rules deny. */
   whenDenied: 'disconnect' | 'drop';
-  retained: RetainedBounds;
   capabilities: Capabilities;
 }>;
 
-/** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
-type RetainedExcess = (candidate: RetainedCandidate, bounds: RetainedBounds) => keyof RetainedBounds | null;
+export type RetainableMessage = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array }>;
+
+/** What a session asks of the server's `Admission`. */
+type Admission = Readonly<{
+  whyNot: (content: MessageContent, publisher: string, isAnswered: boolean) => Refused | null;
+  withTimes: (content: MessageContent, now: number) => MessageContent;
+  retainedLimitFor: (message: RetainableMessage, publisher: string) => string | null;
+}>;
 
 /**
  * Logs that something was refused without closing the connection. `text` continues a sentence
@@ -101,16 +98,9 @@ export type MqttSessionDeps = Readonly<{
   queue: QueueBounds;
   limits: SessionLimits;
   mechanisms: AuthMechanisms;
-  retainedExcess: RetainedExcess;
+  admission: Admission;
   /** Returns why the state has no memory for what the operation would add; null if it has. Absent: there is no limit. */
   whyNoMemory?: (op: Op) => string | null;
-  /**
-   * Returns true if there is no disk space for more messages. Publishers of MQTT 5 are told. Those of MQTT
-   * 3.1.1 can't be told, so they are paused before their messages get here.
-   */
-  isDiskFull: () => boolean;
-  /** Returns why a queue could not keep this message; null if nothing speaks against it. */
-  queueRefusal: (content: MessageContent) => QueueRefusal | null;
   warn: Warn;
   /** Called for a message that is not published, if its client can't be told. */
   onDiscarded?: () => void;

@@ -3,7 +3,14 @@
  * once that is committed. Source: MQTT 3.1.1 §3.3, §4.3; MQTT 5.0 §3.3, §4.3, §4.9.
  */
 import { IntMap, unreachable, isUtf8 } from '../../../base/index.ts';
-import { excessOf, type MessageContent, type OpOutcome, type QueueRefusal } from '../../broker/index.ts';
+import {
+  excessOf,
+  refusesOnlyRetaining,
+  type MessageContent,
+  type OpOutcome,
+  type QueueRefusal,
+  type Refused,
+} from '../../broker/index.ts';
 import { mqttErrors, MqttViolation, unexpected } from '../errors.ts';
 import type { Ack, Publish } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
@@ -11,14 +18,10 @@ import { isFailure, REASON, type Reason } from '../reasons.ts';
 import { InboundAliases } from './aliases.ts';
 import { replyTo, type SessionClient, type ClientSession } from './client.ts';
 import type { ClientReply, PendingAck, SessionEffect, AckVerdict } from './effect.ts';
-import { cappedExpiry } from './expiry.ts';
 import type { MqttSessionDeps } from './deps.ts';
 import { unsupportedUse } from './capabilities.ts';
-import { retainLimitError } from './retain-limits.ts';
 
 type PendingPublishAck = Extract<PendingAck, { type: 'puback' | 'pubrec' | 'pubcomp' }>;
-
-type OverLimit = Readonly<{ code: string; text: string }>;
 
 const EXPLANATIONS: Readonly<Partial<Record<Reason, string>>> = {
   [REASON.notAuthorized]: 'no rule allows this client to publish to this topic',
@@ -51,16 +54,30 @@ const QUEUE_REFUSALS = {
   },
 } as const satisfies Record<QueueRefusal, unknown>;
 
+const isQueueRefusal = (reason: Refused['reason']): reason is QueueRefusal => reason in QUEUE_REFUSALS;
+
+/** Words a refusal for the log. */
+function errorFor(
+  { isRetained }: MessageContent,
+  { reason, why }: Refused,
+): Readonly<{ code: string; text: string }> {
+  if (isQueueRefusal(reason)) {
+    const { code } = QUEUE_REFUSALS[reason];
+    return { code, text: mqttErrors[code]() };
+  }
+  if (reason === 'retained') return { code: 'LS_MQTT_RETAINED', text: mqttErrors.LS_MQTT_RETAINED(why) };
+  if (reason !== 'memory')
+    return {
+      code: reason === 'topic' ? 'LS_MQTT_TOPIC' : 'LS_MQTT_REFUSED',
+      text: `was refused a message, because ${why}`,
+    };
+  const what = isRetained ? 'a new or larger retained message' : 'a further message with QoS 2';
+  return { code: 'LS_MQTT_STATE_FULL', text: mqttErrors.LS_MQTT_STATE_FULL(what, why) };
+}
+
 export type PublishHandlerDeps = Pick<
   MqttSessionDeps,
-  | 'limits'
-  | 'retainedExcess'
-  | 'whyNoMemory'
-  | 'isDiskFull'
-  | 'queueRefusal'
-  | 'warn'
-  | 'onDiscarded'
-  | 'onDenied'
+  'limits' | 'admission' | 'whyNoMemory' | 'warn' | 'onDiscarded' | 'onDenied'
 > &
   Readonly<{ permissions: () => TopicPermissions }>;
 
@@ -117,35 +134,15 @@ export class PublishHandler {
     if (isRepeat && !this.#session.isDurable) return this.#receive(packetId, content);
     const isAllowed = this.#deps.permissions().mayPublish(address);
     const isInvalidUtf8 = packet.isText && !isUtf8(packet.payload);
-    const overLimit = isAllowed && !isInvalidUtf8 ? this.#limitFor(content, packetId) : null;
-    const isUnstored = this.#isDiskFullFor(content);
-    const refusal = this.#deps.queueRefusal(content);
-    if (isRepeat && (!isAllowed || isInvalidUtf8 || overLimit !== null || isUnstored || refusal !== null))
+    const refusal = isAllowed && !isInvalidUtf8 ? this.#whyNot(content, packetId) : null;
+    if (isRepeat && (!isAllowed || isInvalidUtf8 || refusal !== null))
       return this.#reject(qos, packetId, REASON.success);
     if (!isAllowed) return this.#rejectUnauthorized(packet, address);
     if (isInvalidUtf8) return this.#rejectInvalidUtf8(packet);
-    if (refusal !== null && qos !== 0) return this.#reject(qos, packetId, refusal);
-    if (refusal === 'selectors') this.#deps.warn('LS_MQTT_SELECTORS', mqttErrors.LS_MQTT_SELECTORS());
-    if (refusal === 'unknown' || refusal === 'quota') {
-      const code = refusal === 'quota' ? 'LS_MQTT_TEMPORARY' : 'LS_MQTT_NO_QUEUE';
-      this.#deps.warn(code, mqttErrors[code]());
-      this.#deps.onDiscarded?.();
-      return { type: 'nothing' };
-    }
-    if (overLimit !== null && qos !== 0) return this.#rejectOverLimit(qos, packetId, overLimit);
-    if (overLimit !== null) this.#deps.warn(overLimit.code, overLimit.text);
-    if (qos !== 0 && isUnstored) return this.#reject(qos, packetId, REASON.quotaExceeded);
-    if (qos === 2) return this.#receive(packetId, content);
-    const from = this.#fromOf(packet);
-    // A retained message with QoS 0 need not be stored. Source: MQTT-3.3.1-7 of 3.1.1, §3.3.1.3 of 5.0.
-    if (qos === 0 && (!packet.isRetained || overLimit !== null || isUnstored))
-      return { type: 'pass', content, from };
-    // MQTT-3.3.4-1
-    const pendingAck = qos === 0 ? null : ({ type: 'puback', packetId, verdict: null } as const);
-    // A spread would take longer than the rest of this function.
-    const { payload, isRetained, properties, expiresAt } = content;
-    const op = { type: 'publish', address, payload, qos, isRetained, properties, expiresAt, from } as const;
-    return { type: 'propose', op, pendingAck };
+    if (refusal === null) return this.#accept(packetId, content);
+    return qos === 0
+      ? this.#passRefused(content, refusal)
+      : this.#rejectRefused(qos, packetId, content, refusal);
   }
 
   /**
@@ -244,30 +241,26 @@ export class PublishHandler {
     return { type: 'propose', op: { type: 'publish', ...content, from }, pendingAck };
   }
 
-  /**
-   * Returns true if a message must be refused for lack of disk space. An empty retained message deletes one
-   * and so frees space. MQTT 3.1.1 can't report a refusal, so its publishers are paused elsewhere.
-   */
-  #isDiskFullFor({ qos, isRetained, payload }: MessageContent): boolean {
-    if (isRetained && payload.length === 0) return false;
-    return (qos === 0 || this.#client.writer.level === 5) && this.#deps.isDiskFull();
+  #accept(packetId: number, content: MessageContent): SessionEffect {
+    const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt } = content;
+    if (qos === 2) return this.#receive(packetId, content);
+    const from = this.#fromOf(content);
+    if (qos === 0 && !isRetained) return { type: 'pass', content, from };
+    // MQTT-3.3.4-1
+    const pendingAck = qos === 0 ? null : ({ type: 'puback', packetId, verdict: null } as const);
+    // A spread would take longer than the rest of this function.
+    const type = 'publish';
+    const op = { type, address, payload, qos, isRetained, properties, expiresAt, arrivedAt, from } as const;
+    return { type: 'propose', op, pendingAck };
   }
 
-  /** Returns null if the message exceeds no limit on what stays in memory. */
-  #limitFor(content: MessageContent, packetId: number): OverLimit | null {
-    const isRemembered = content.qos === 2 && this.#session.isDurable;
-    if (!content.isRetained && !isRemembered) return null;
+  /** A durable session also needs memory for the identifier of a message with QoS 2. */
+  #whyNot(content: MessageContent, packetId: number): Refused | null {
     const { clientId } = this.#client.connect;
-    const text = retainLimitError(clientId, content, this.#deps);
-    if (text !== null) return { code: 'LS_MQTT_RETAINED', text };
-    const why = this.#deps.whyNoMemory?.(
-      isRemembered
-        ? { type: 'receive', clientId, packetId, ...content }
-        : { type: 'publish', from: clientId, ...content },
-    );
-    if (!why) return null;
-    const what = content.isRetained ? 'a new or larger retained message' : 'a further message with QoS 2';
-    return { code: 'LS_MQTT_STATE_FULL', text: mqttErrors.LS_MQTT_STATE_FULL(what, why) };
+    const refusal = this.#deps.admission.whyNot(content, clientId, content.qos !== 0);
+    if (refusal !== null || content.qos !== 2 || !this.#session.isDurable) return refusal;
+    const why = this.#deps.whyNoMemory?.({ type: 'receive', clientId, packetId, ...content }) ?? null;
+    return why === null ? null : { reason: 'memory', why };
   }
 
   #fromOf({ isRetained }: Pick<MessageContent, 'isRetained'>): string | null {
@@ -328,14 +321,24 @@ export class PublishHandler {
     return this.#reject(qos, packetId, reason);
   }
 
-  /**
-   * Refuses a message that can't be retained or remembered. An acknowledged message must be kept, so this one is not
-   * acknowledged, just as when a queue refuses it.
-   */
-  #rejectOverLimit(qos: 1 | 2, packetId: number, { code, text }: OverLimit): SessionEffect {
-    if (this.#client.writer.level !== 5) return { type: 'close', finalBytes: null, code, text };
+  /** QoS 0 has no answer, so the message goes to those that can have it. Source: MQTT-3.3.1-7 of 3.1.1, §3.3.1.3 of 5.0. */
+  #passRefused(content: MessageContent, refusal: Refused): SessionEffect {
+    const { code, text } = errorFor(content, refusal);
     this.#deps.warn(code, text);
-    return this.#reject(qos, packetId, REASON.quotaExceeded);
+    if (refusal.reason === 'selectors') return this.#accept(0, content);
+    if (refusesOnlyRetaining(refusal)) return { type: 'pass', content, from: this.#fromOf(content) };
+    this.#deps.onDiscarded?.();
+    return { type: 'nothing' };
+  }
+
+  /** An acknowledged message must be kept. MQTT 3.1.1 can only close the connection, so that the client keeps it. */
+  #rejectRefused(qos: 1 | 2, packetId: number, content: MessageContent, refusal: Refused): SessionEffect {
+    const { reason } = refusal;
+    if (isQueueRefusal(reason)) return this.#reject(qos, packetId, reason);
+    const { code, text } = errorFor(content, refusal);
+    if (this.#client.writer.level !== 5) return { type: 'close', finalBytes: null, code, text };
+    if (reason !== 'diskFull') this.#deps.warn(code, text);
+    return this.#reject(qos, packetId, reason === 'topic' ? REASON.topicNameInvalid : REASON.quotaExceeded);
   }
 
   /**
@@ -353,8 +356,7 @@ export class PublishHandler {
   #contentOf(packet: Publish, address: string, now: number): MessageContent {
     const { payload, qos, isRetained } = packet;
     const properties = this.#deps.permissions().stamp?.(packet.properties) ?? packet.properties;
-    const seconds = cappedExpiry(packet.expirySeconds, this.#deps.limits.messageExpirySecondsMax);
-    const expiresAt = seconds === null ? null : now + seconds * 1000;
-    return { address, payload, qos, isRetained, properties, expiresAt };
+    const expiresAt = packet.expirySeconds === null ? null : now + packet.expirySeconds * 1000;
+    return this.#deps.admission.withTimes({ address, payload, qos, isRetained, properties, expiresAt }, now);
   }
 }

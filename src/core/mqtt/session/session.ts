@@ -42,7 +42,6 @@ import { PublishHandler } from './publish-handler.ts';
 import { DeliveryEncoder } from './delivery-encoder.ts';
 import type { MqttSessionDeps } from './deps.ts';
 import { unsupportedUse } from './capabilities.ts';
-import { retainLimitError } from './retain-limits.ts';
 import { withBridgeOptions, SubscribeHandler } from './subscribe-handler.ts';
 
 type PacketHandlers = Readonly<{ publishHandler: PublishHandler; subscribeHandler: SubscribeHandler }>;
@@ -203,16 +202,18 @@ export class MqttSession {
         code: 'LS_MQTT_NOT_OFFERED',
         text: unsupported.text,
       });
-    const retainError = will === null ? null : retainLimitError(client.connect.clientId, will, this.#deps);
-    if (retainError !== null)
-      return refuseConnect(client, REASON.quotaExceeded, { code: 'LS_MQTT_RETAINED', text: retainError });
+    const { clientId } = client.connect;
+    const limit = will?.isRetained === true ? this.#deps.admission.retainedLimitFor(will, clientId) : null;
+    if (limit !== null) {
+      const text = mqttErrors.LS_MQTT_RETAINED(limit);
+      return refuseConnect(client, REASON.quotaExceeded, { code: 'LS_MQTT_RETAINED', text });
+    }
     if (authentication !== null) {
       this.#state = 'authenticating';
       this.#authHandler = new AuthHandler(client, mechanisms, authentication.method);
       return this.#onAuthStep(this.#authHandler.begin(authentication.data));
     }
     this.#state = 'judging';
-    const { clientId } = client.connect;
     return { type: 'authenticate', clientId, userName, password, willTopic: will?.address ?? null };
   }
 

@@ -9,7 +9,7 @@ import { ownInstance } from '../../../io/system/index.ts';
 import type { PeerRpc } from '../../../ports/index.ts';
 import type { Profile, RunningProfile } from '../../../profile/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
-import { isPermanent } from '../../../runtime/connections/index.ts';
+import { isPermanent } from '../../../core/broker/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import { AlertCoordinator, type AlertRole } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';

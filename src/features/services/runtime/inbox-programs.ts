@@ -3,7 +3,7 @@
  * to the warden. The files are passed to one of the warden's programs, or published.
  */
 import { errorText, type Clock, type Log } from '../../../base/index.ts';
-import { isPermanent, type Refused } from '../../../runtime/connections/index.ts';
+import { isPermanent, type Refused } from '../../../core/broker/index.ts';
 import type { ProcessExit } from '../core/index.ts';
 import type {
   FolderObstacle,

@@ -1,7 +1,6 @@
 /** The refusals of the JMS layer. A code that AMQP clients have always had is the same in every protocol. */
 import { countWithNoun, LIMITS, WireError } from '../../../base/index.ts';
-import { type SubmitOutcome } from '../../../core/broker/index.ts';
-import type { Refused } from '../admission.ts';
+import type { Refused, SubmitOutcome } from '../../../core/broker/index.ts';
 import type { DestinationRefusal } from '../destinations.ts';
 import { amqpOptions } from './options.ts';
 

@@ -3,10 +3,10 @@ import type { MessageContent, QueueBounds, Session } from '../../../core/broker/
 import type {
   PublishCache,
   SessionLimits,
-  MqttSessionDeps,
   InflightWindow,
   WindowSettings,
 } from '../../../core/mqtt/index.ts';
+import type { Admission } from '../admission.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import type { SharedBudget } from '../memory-budget.ts';
 import type { WillsAndExpiry } from './wills-and-expiry.ts';
@@ -24,7 +24,7 @@ export interface MqttContext extends ConnectionContext {
   readonly memory: SharedBudget;
   /** As in `MqttProtocolDeps`. */
   readonly pair: () => string;
-  readonly queueRefusal: MqttSessionDeps['queueRefusal'];
+  readonly admission: Admission;
   /** The limits for clients, some of which they are told. */
   readonly limits: SessionLimits;
   /** The limits for the queue of a client. */

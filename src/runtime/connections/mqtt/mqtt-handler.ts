@@ -96,10 +96,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       queue,
       limits,
       mechanisms: mechanismsFor(clientAdmission, connection.login),
-      retainedExcess: (candidate, bounds) => context.broker.retainedExcess(candidate, bounds),
+      admission: context.admission,
       whyNoMemory: context.whyNoMemory,
-      isDiskFull: () => context.isDiskFull(),
-      queueRefusal: context.queueRefusal,
       onDiscarded: () => void (context.traffic.discarded += 1),
       onDenied: (topic) =>
         context.deniedPublishers.record(required(connection.identity, 'the identity of a publisher'), topic),
@@ -324,8 +322,11 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       case 'pass':
         if (this.#hasLooped(effect.content)) return;
         // Messages for a declared queue must be stored on both servers.
-        if (this.#context.broker.isRoutedToQueue(effect.content.address))
-          return this.#propose({ type: 'publish', ...effect.content, from: effect.from }, null);
+        if (effect.content.arrivedAt !== undefined)
+          return this.#propose(
+            { type: 'publish', ...effect.content, isRetained: false, from: effect.from },
+            null,
+          );
         this.#countIn(effect.content);
         this.#context.broker.publishTransient(effect.content, effect.from);
         return;
@@ -361,7 +362,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   }
 
   #propose(given: Op, pendingAck: PendingAck | null): void {
-    const op = this.#adapted(given);
+    const isMessage = given.type === 'publish' || given.type === 'receive';
+    const op: Op = isMessage && this.#hasLooped(given) ? { type: 'barrier' } : given;
     if (op.type === 'publish' || op.type === 'receive') this.#countIn(op);
     if (pendingAck !== null && this.#isFullFor(op)) return this.#refuse(pendingAck);
     const sys = op.type === 'subscribe' ? this.#sysOf(op.subscriptions) : [];
@@ -411,19 +413,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     for (const pendingAck of refused) this.#committed(pendingAck, { type: 'refused' });
   }
 
-  /**
-   * Adds the time to a message that will be forwarded. One that another pair has forwarded back to this one is
-   * acknowledged but not published.
-   */
-  #adapted(op: Op): Op {
-    if (op.type !== 'publish' && op.type !== 'receive') return op;
-    if (this.#hasLooped(op)) return { type: 'barrier' };
-    if (!this.#context.broker.isRoutedToQueue(op.address)) return op;
-    const arrivedAt = this.#context.pairClock.now();
-    this.#connection.sentAddresses.count(op.address, arrivedAt);
-    return { arrivedAt, ...op, expiresAt: this.#context.broker.expiryOf(op, arrivedAt) };
-  }
-
+  /** A message that another pair has forwarded back to this one is acknowledged but not published. */
   #hasLooped({ properties }: Pick<MessageContent, 'properties'>): boolean {
     const passed = pairsPassed(properties);
     return passed.length > 0 && passed.includes(this.#context.pair());
@@ -437,7 +427,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     return isInfrequent;
   }
 
-  #countIn({ payload }: Pick<MessageContent, 'payload'>): void {
+  #countIn({ address, payload, arrivedAt }: MessageContent): void {
+    if (arrivedAt !== undefined) this.#connection.sentAddresses.count(address, arrivedAt);
     this.#context.traffic.messagesIn += 1;
     this.#context.traffic.payloadIn += payload.length;
   }

@@ -3,11 +3,11 @@ import type { Session } from '../../../core/broker/index.ts';
 import {
   PublishCache,
   InflightWindow,
-  type MqttSessionDeps,
   type SessionLimits,
   type WindowSettings,
 } from '../../../core/mqtt/index.ts';
 import { SysPublisher, type SysPairView, type SysSnapshot } from '../../sys/index.ts';
+import type { Admission } from '../admission.ts';
 import type { Connection } from '../connection.ts';
 import type { SharedBudget } from '../memory-budget.ts';
 import type { Protocol } from '../protocol-handler.ts';
@@ -27,7 +27,7 @@ export type MqttProtocolDeps = Readonly<{
   /** Returns `host:port` under which this client reaches the other server; null if not known. */
   peerReference: (connection: Connection) => string | null;
   self: SysInfoSource;
-  queueRefusal: MqttSessionDeps['queueRefusal'];
+  admission: Admission;
   /** Size of the batches in which subscribers get retained messages. Normally the default. */
   replayBatch?: ReplayBatchLimits;
 }>;
@@ -63,7 +63,7 @@ class MqttProtocol implements Protocol {
   #windows = new WeakMap<Session, InflightWindow>();
 
   constructor(deps: MqttProtocolDeps, context: ConnectionContext) {
-    const { options, pair, replayBatch, queueRefusal } = deps;
+    const { options, pair, replayBatch, admission } = deps;
     const { clock, broker } = context;
     this.#deps = deps;
     this.#began = clock.now();
@@ -89,7 +89,7 @@ class MqttProtocol implements Protocol {
       options,
       pair,
       memory: deps.memory,
-      queueRefusal,
+      admission,
       limits: sessionLimitsOf(options),
       queue: liveBoundsOf(options),
       publishCache: new PublishCache(),

@@ -152,19 +152,11 @@ export type MqttOptions = Options<typeof mqttOptions>;
 /** Returns the limits that no client is told, so that they can change during a connection. */
 export const unannouncedLimitsOf = (
   options: MqttOptions,
-): Pick<
-  SessionLimits,
-  'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'whenDenied' | 'retained'
-> => ({
+): Pick<SessionLimits, 'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'whenDenied'> => ({
   messageExpirySecondsMax: options.messageExpiryMax,
   topic: { bytesMax: options.topicSizeMax, levelsMax: options.topicLevelsMax },
   subscriptionsMax: options.subscriptionsMax,
   whenDenied: options.whenDenied,
-  retained: {
-    messages: options.retainedMessagesMax,
-    bytes: options.retainedSizeMax,
-    perClient: options.retainedPerClientMax,
-  },
 });
 
 /** Returns the limits for clients, some of which they are told. */

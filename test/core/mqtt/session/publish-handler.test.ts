@@ -149,15 +149,6 @@ test('properties go along unaltered, and the expiry interval becomes a time [MQT
   expect(opOf(effect)).toMatchObject({ properties, expiresAt: NOW + 3_000 });
 });
 
-test('no message lives longer than the server lets it', () => {
-  const limits = { messageExpirySecondsMax: 10 };
-  const expiresAt = (packet: { level?: 5 }, expirySeconds: number | null) =>
-    opOf(connected(packet, { limits }).step(publish({ expirySeconds }), NOW));
-  expect(expiresAt(v5, 3)).toMatchObject({ expiresAt: NOW + 3_000 });
-  expect(expiresAt(v5, 30)).toMatchObject({ expiresAt: NOW + 10_000 });
-  expect(expiresAt({}, null)).toMatchObject({ expiresAt: NOW + 10_000 });
-});
-
 test('a payload that is marked as UTF-8 but is not valid UTF-8: 0x99, or the end of the connection with QoS 0 [5.0 §3.3.2.3.2]', () => {
   const payload = Buffer.from([0xff]);
   const packet = (qos: 0 | 1 | 2) => publish({ qos, payload, isText: true });

@@ -30,7 +30,6 @@ export const limits: SessionLimits = {
   topic: { bytesMax: 65_535, levelsMax: 65_536 },
   subscriptionsMax: 1_000,
   whenDenied: 'disconnect',
-  retained: { messages: 1_000, bytes: 1e9, perClient: 1_000 },
   capabilities: { qosMax: 2, isRetainAvailable: true, assignsClientIds: true },
 };
 
@@ -43,9 +42,7 @@ export const fresh = ({ limits: changed, ...more }: More = {}): MqttSession =>
     queue: { messages: 5, bytes: 1e9, whenFull: 'dropOldest' },
     mechanisms: { begin: () => null },
     publishCache: null,
-    retainedExcess: () => null,
-    isDiskFull: () => false,
-    queueRefusal: () => null,
+    admission: { whyNot: () => null, withTimes: (content) => content, retainedLimitFor: () => null },
     warn: () => undefined,
     ...more,
     limits: { ...limits, ...changed },

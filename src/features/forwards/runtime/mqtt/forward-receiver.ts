@@ -3,7 +3,15 @@
  * servers have it, and with QoS 2 it is published once, even across a takeover.
  */
 import { visibleText } from '../../../../base/index.ts';
-import { NO_SENDER, topicMatches, type MessageContent, type Op } from '../../../../core/broker/index.ts';
+import {
+  isPermanent,
+  NO_SENDER,
+  refusesOnlyRetaining,
+  topicMatches,
+  type MessageContent,
+  type Op,
+  type Refused,
+} from '../../../../core/broker/index.ts';
 import { mappedTopic } from '../../core/index.ts';
 import {
   pairsPassed,
@@ -16,10 +24,8 @@ import {
   type ServerAck,
 } from '../../../../core/mqtt/index.ts';
 import {
-  isPermanent,
   type Admission,
   type ConnectionContext,
-  type Refused,
   type Waiter,
 } from '../../../../runtime/connections/index.ts';
 import type { ForwardLinkDeps } from '../forward-link.ts';
@@ -190,7 +196,7 @@ export class ForwardReceiver implements Waiter {
       arrivedAt: now,
     };
     const admitted = admission.admit(content, reader.clientId, now);
-    if (!('reason' in admitted) || admitted.reason !== 'retained') return admitted;
+    if (!('reason' in admitted) || !refusesOnlyRetaining(admitted)) return admitted;
     warn('LS_FORWARD_RETAINED', `${messageText(packet)} was not retained, because ${admitted.why}`);
     return admission.admit({ ...content, isRetained: false }, reader.clientId, now);
   }
