@@ -75,6 +75,8 @@ export class Broker {
   readonly headers = new GeneratedHeaders();
   /** Called when `load` has dropped a state of this size, before it reads the next one. */
   onDropped: ((bytes: number) => void) | undefined;
+  /** Called when there may be something to dispatch, propose or deliver. It must not call the broker. */
+  onWork: (() => void) | undefined;
   #sizes: MemorySizes;
   #state: State;
   #applier: OpApplier;
@@ -91,7 +93,7 @@ export class Broker {
    */
   constructor(paging: PagingSizes = PAGING, localBytesMax = Infinity) {
     this.#sizes = { paging, localBytesMax };
-    this.#state = emptyState(EMPTY_STATE, this.#sizes, this.headers);
+    this.#state = emptyState(EMPTY_STATE, this.#sizes, this.headers, () => this.onWork?.());
     this.#applier = new OpApplier(this.#state);
     this.#consumers = new ConsumerFactory(this.#state);
     this.#memory = new StateMemory(this.#state, this.#applier.queues);
@@ -195,7 +197,7 @@ export class Broker {
     const dropped = this.#memory.bytes + resendIds.bytes + xaOutcomes.bytes;
     this.#earlierWork = this.work - this.steps;
     this.#steps += this.#state.router.steps;
-    const state = (this.#state = emptyState(reader, this.#sizes, this.headers));
+    const state = (this.#state = emptyState(reader, this.#sizes, this.headers, () => this.onWork?.()));
     this.#applier = new OpApplier(state);
     this.#consumers = new ConsumerFactory(state);
     this.#memory = new StateMemory(state, this.#applier.queues);

@@ -44,9 +44,10 @@ export function emptyState(
   reader: StateReader,
   { paging, localBytesMax }: MemorySizes,
   headers: GeneratedHeaders,
+  onWork: () => void,
 ): State {
   const checkpoints = new CheckpointTracker(reader, paging);
-  const ready = new ReadyMembers();
+  const ready = new ReadyMembers(onWork);
   // One tree of filters finds all recipients, sessions as well as groups.
   const tree = new FilterTree<Subscriber, Subscription | null>();
   const clientDrops = new ClientDrops();

@@ -80,8 +80,8 @@ export interface ConnectionContext {
   countClients(): Readonly<{ connected: number; maximum: number }>;
   /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
   addReader(reader: ForwardQueue, deliver: () => void): void;
-  /** Messages may be ready for other connections. */
-  readonly deliverReady: () => void;
+  /** Proposes the consumers' outcomes so far, so that they come before the next proposal in the journal. */
+  readonly flushAcknowledgements: () => void;
   /** Calls the connection's `deliver` when it has its turn. */
   deliverLater(connection: Connection): void;
   /** Logs a warning. The connection continues. */

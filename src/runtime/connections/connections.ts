@@ -173,9 +173,6 @@ export class Connections {
       log,
       pending: this.#pending,
       isClosed: () => this.#backpressure.isOverloaded(),
-      deliverReady: () => {
-        if (this.#isServing) this.#delivery.deliverReady();
-      },
     });
     this.#backpressure = new Backpressure({
       broker,
@@ -188,7 +185,11 @@ export class Connections {
     this.#readQueue = new WorkQueue({
       clock,
       budget: 'read',
-      handle: (read) => read(),
+      handle: (read) => {
+        read();
+        // What follows from a read then shares a journal entry with it.
+        this.deliverReady();
+      },
       onEmpty: () => this.#drain.check(),
     });
     this.#delivery = new DeliveryLoop({
@@ -208,6 +209,7 @@ export class Connections {
         this.#drain.check();
       },
     });
+    broker.onWork = () => (this.#isServing ? this.#delivery.schedule() : undefined);
     this.#review = new AccessReview({
       access,
       broker,
@@ -422,13 +424,18 @@ export class Connections {
   applied(): void {
     if (!this.#isServing) return;
     this.#deps.broker.groupDispatch.limitFailed(this.memoryGate.failedMax());
-    this.#delivery.deliverReady();
+    this.deliverReady();
     this.spaceGate.wake();
     this.checkBackpressure();
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
     this.#review.check();
     this.#sweep.check();
     this.#trimmer.check(this.memoryGate.bytesMax());
+  }
+
+  /** Runs the delivery loop now. Otherwise it runs by itself, at the end of the turn. */
+  deliverReady(): void {
+    if (this.#isServing) this.#delivery.deliverReady();
   }
 
   /** Call this when the object with the options has new values. A higher limit may end a client's wait. */
@@ -539,7 +546,7 @@ export class Connections {
       },
       countClients: () => this.#countClients(),
       addReader: (reader, deliver) => this.#delivery.addReader(reader, deliver),
-      deliverReady: () => this.#delivery.deliverReady(),
+      flushAcknowledgements: () => this.#delivery.flushAcknowledgements(),
       deliverLater: (connection) => this.#delivery.deliverLater(connection),
       warn: (connection, error) => this.#warn(connection, error),
       closed: (connection, reason, error) => this.#closed(connection, reason, error),
@@ -594,7 +601,7 @@ export class Connections {
     if (session !== null) {
       this.#deps.broker.detach(session, reason === 'lost', reason === 'silent');
       // Messages that a group had given to this client can now go to others.
-      if (this.#isServing) this.#delivery.deliverReady();
+      this.deliverReady();
     }
     if (this.#isServing) this.spaceGate.wake();
     if (error !== null) this.#warn(connection, error);

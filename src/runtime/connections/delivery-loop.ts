@@ -1,6 +1,7 @@
 /**
  * The delivery loop: it dispatches the messages of groups, proposes the operations that follow from that, and lets each
  * connection, consumer or reader that has new messages deliver them, as far as the budget of a turn allows.
+ * The broker schedules it whenever it has work, so no caller needs to.
  */
 import { turnsOf, type Clock, type TurnBudget } from '../../base/index.ts';
 import type { Broker, GroupMember, Op, ForwardQueue } from '../../core/broker/index.ts';
@@ -29,6 +30,8 @@ export class DeliveryLoop {
   readonly #budget: TurnBudget;
   /** The dispatch has used up a turn, and continues in a later one. */
   #isDispatchPaused = false;
+  /** `done`: it has run since it was scheduled, and the broker has had no work since. */
+  #run: 'unscheduled' | 'due' | 'done' = 'unscheduled';
   /** The declared queues that this server reads. */
   readonly #readers = new Map<ForwardQueue, () => void>();
 
@@ -68,6 +71,12 @@ export class DeliveryLoop {
     this.#queue.defer(connection);
   }
 
+  /** Makes sure that the loop runs by the end of this turn. */
+  schedule(): void {
+    if (this.#run === 'unscheduled') this.#deps.clock.soon(this.#runIfDue);
+    this.#run = 'due';
+  }
+
   deliverReady(): void {
     const { broker, isDraining, onDelivered, now } = this.#deps;
     broker.groupDispatch.acknowledgementTimes.set(now);
@@ -81,7 +90,13 @@ export class DeliveryLoop {
       if (ready.length === 0) break;
       this.#queue.submitAll(ready);
     }
+    if (this.#run === 'due') this.#run = 'done';
     onDelivered();
+  }
+
+  /** See `ConnectionContext.flushAcknowledgements`. */
+  flushAcknowledgements(): void {
+    if (!this.#deps.isDraining()) this.proposeOps();
   }
 
   proposeOps(): void {
@@ -106,7 +121,15 @@ export class DeliveryLoop {
     this.#readers.clear();
     this.#queue.clear();
     this.#isDispatchPaused = false;
+    if (this.#run === 'due') this.#run = 'done';
   }
+
+  readonly #runIfDue = (): void => {
+    if (this.#run === 'due') this.#proceed();
+    const isDueAgain = this.#run === 'due';
+    this.#run = 'unscheduled';
+    if (isDueAgain) this.schedule();
+  };
 
   readonly #dispatch = (): void => {
     const { broker, now } = this.#deps;

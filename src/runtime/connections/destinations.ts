@@ -80,16 +80,16 @@ export interface Transaction {
   fail(unacked: UnackedDelivery, why: string | null, annotations?: Uint8Array): void;
   /**
    * Proposes one operation, if the queues have space for it. If it is rejected, the transaction is rolled back. `done` is
-   * immediate if nothing is proposed; call `deliverReady` then.
+   * immediate if nothing is proposed.
    */
   commit(sender: Sender, done: (outcome: SubmitOutcome) => void, terms?: CommitTerms): void;
-  /** Call this when its prepared branch is committed, and `deliverReady` then. */
+  /** Call this when its prepared branch is committed. */
   committed(): void;
-  /** Rejects the commit if it waits or would have to. Call `deliverReady` then. */
+  /** Rejects the commit if it waits or would have to. */
   stopWaiting(): void;
   /**
    * Forgets the sends, and requeues each message with an outcome as a redelivery. Unless `isFailure` is false, it has
-   * failed once more. `refusal`: why the server has refused the work, if it has. Call `deliverReady` then.
+   * failed once more. `refusal`: why the server has refused the work, if it has.
    */
   rollback(isFailure?: boolean, refusal?: string): void;
 }

@@ -44,7 +44,6 @@ export type SpaceGateDeps = Readonly<{
   pending: Pick<PendingProposals, 'count' | 'removals' | 'propose'>;
   /** Returns true while nobody may try. `wake` is called afterwards. */
   isClosed: () => boolean;
-  deliverReady: () => void;
 }>;
 
 type Wait = {
@@ -150,7 +149,7 @@ export class SpaceGate {
 
   /** Lets all waiters try. Of those for one address, only one proposes, because the others would count on the same space. */
   *#round(): SlicedWork<void> {
-    const { clock, pending, isClosed, deliverReady } = this.#deps;
+    const { clock, pending, isClosed } = this.#deps;
     const turns = turnsOf(clock);
     const taken = new Set<string | null>();
     let steps = 0;
@@ -163,7 +162,6 @@ export class SpaceGate {
       steps += 1 + turns.steps - before.steps;
       if (pending.count > before.proposals) taken.add(address);
     }
-    if (steps > 0) deliverReady();
     const pauseMs = Math.min(Math.floor(steps / PAUSE.stepsPerMs), PAUSE.msMax);
     if (taken.size > 0 && this.#waits.size > 0 && !isClosed()) {
       this.#state = 'woken';
@@ -180,7 +178,6 @@ export class SpaceGate {
   #timeOut(waiter: Waiter): void {
     this.leave(waiter);
     waiter.giveUp?.();
-    this.#deps.deliverReady();
   }
 
   #warn({ clientId }: Waiter, wait: Wait): void {

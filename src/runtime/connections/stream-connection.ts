@@ -239,7 +239,6 @@ export class StreamConnection implements Connection {
     this.#gate.read(isLast);
     // Most devices only publish.
     if (this.#session?.isReceiver !== false) this.deliver();
-    this.#context.deliverReady();
     if (!this.#isOpen) return;
     if (this.#hasLeft && this.#isDone) return this.close({ type: 'lost' });
     if (this.#context.readQueue.shouldYield) this.#context.readQueue.defer(this.#readNow, this.#lane());

@@ -99,11 +99,11 @@ export class DelayedPublisher implements BrokerPlugin {
   }
 
   claimed(): void {
-    const { broker, clock, deliverReady } = this.#context;
+    const { broker, clock } = this.#context;
     if (!broker.queues.get(DELAYED_QUEUE.name)?.queue.length) return this.undrained();
     this.#cancelStart = clock.after(RETURN_MS, () => {
       if (this.#state === 'starting') this.#state = 'publishing';
-      deliverReady();
+      this.delivered();
     });
   }
 
@@ -113,7 +113,7 @@ export class DelayedPublisher implements BrokerPlugin {
   }
 
   delivered(): void {
-    const { broker, clock, deliverReady } = this.#context;
+    const { broker } = this.#context;
     const queue = this.#state === 'starting' ? undefined : broker.queues.get(DELAYED_QUEUE.name)?.queue;
     if (queue === this.#reading?.queue) return;
     this.#stop();
@@ -132,7 +132,6 @@ export class DelayedPublisher implements BrokerPlugin {
       }),
     };
     this.#reading = reading;
-    clock.soon(deliverReady);
   }
 
   undrained(): void {
@@ -189,7 +188,7 @@ export class DelayedPublisher implements BrokerPlugin {
   }
 
   #schedule(reading: Reading, line: Line): void {
-    const { readQueue, deliverReady } = this.#context;
+    const { readQueue } = this.#context;
     line.state = { type: 'flowing' };
     readQueue.defer(() => {
       if (reading !== this.#reading) return;
@@ -197,7 +196,6 @@ export class DelayedPublisher implements BrokerPlugin {
       else if (this.#state === 'leaving') line.state = { type: 'held' };
       else this.#publish(reading, line);
       reading.consumer.offer();
-      deliverReady();
     });
   }
 

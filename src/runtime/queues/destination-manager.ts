@@ -129,9 +129,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
 
   /** By now, consumers have had the time to acknowledge what they have got directly. */
   collectSends(): Promise<void> | undefined {
-    const { broker, deliverReady, propose } = this.#context;
+    const { broker, flushAcknowledgements, propose } = this.#context;
     if (!broker.groupDispatch.storeDirect(null)) return undefined;
-    deliverReady();
+    flushAcknowledgements();
     return new Promise((resolve) => propose({ type: 'barrier' }, () => resolve()));
   }
 

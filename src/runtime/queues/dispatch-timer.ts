@@ -46,9 +46,9 @@ export class DispatchTimer implements BrokerPlugin {
   }
 
   #wake(): void {
-    const { broker, pairClock, deliverReady } = this.#context;
+    const { broker, pairClock } = this.#context;
     this.#setFor = Infinity;
     broker.groupDispatch.wake(pairClock.now());
-    deliverReady();
+    this.delivered();
   }
 }

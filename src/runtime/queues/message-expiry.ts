@@ -121,10 +121,8 @@ export const createExpirySweep = (context: ConnectionContext): MessageExpirySwee
       // A queue that was purged or deleted during the sweep is empty.
       const isSwept =
         queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
-      const expire = (numbers: readonly number[]): void => {
+      const expire = (numbers: readonly number[]): void =>
         context.broker.queue(name)?.dispatcher.dropExpired(numbers);
-        context.deliverReady();
-      };
       yield isSwept ? { queue, expire } : null;
     }
   });

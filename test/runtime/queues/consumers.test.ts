@@ -74,7 +74,7 @@ describe('outcomes', () => {
       reader.consumer.fail(unacked, 'it threw');
       // Several failures are uncommitted at a time.
       if (n % 4 === 2) server.commit();
-      else server.context.deliverReady();
+      else server.serving.connections.deliverReady();
       if (n === 10) server.checkpoint();
     }
     await server.failOver();
@@ -522,7 +522,7 @@ test('with random consumers, outcomes and failovers, no message is lost, held tw
           else reader.consumer.acknowledge(unacked);
           if (kind !== 10) used.add(text);
           if (kind !== 10 && kind !== 11) acknowledged.add(text);
-          server.context.deliverReady();
+          server.serving.connections.deliverReady();
         }
         collect();
       }
@@ -536,4 +536,20 @@ test('with random consumers, outcomes and failovers, no message is lost, held tw
     }),
     { numRuns: Number(process.env['RUNS'] ?? 60), seed: 48 },
   );
+});
+
+test('a consumer gets its messages, and its outcomes are proposed, without a call of the delivery loop', async () => {
+  const server = await DestinationServer.start();
+  const handle = server.handle('q');
+  server.submit(numbered(2).map((text) => submission('$queue/q', text)));
+  const receiver = new Receiver(server, (options) => handle.consume(options, null), { credit: 0 });
+  const endOfTurn = () => server.clock.runUntil(() => false, 0);
+  await endOfTurn();
+  receiver.credit = 2;
+  receiver.consumer.offer();
+  await endOfTurn();
+  expect(receiver.received.map(({ text }) => text)).toEqual(['0', '1']);
+  for (const { unacked } of receiver.take()) receiver.consumer.acknowledge(unacked);
+  await endOfTurn();
+  expect(server.serving.proposals.ops).toContain('settleShared');
 });

@@ -113,7 +113,7 @@ export class Receiver {
   flow(credit: number, isDraining = false): void {
     [this.credit, this.isDraining] = [credit, isDraining];
     this.consumer.offer(isDraining);
-    this.#server.context.deliverReady();
+    this.#server.serving.connections.deliverReady();
   }
 
   take(): Received[] {
@@ -181,7 +181,7 @@ export class DestinationServer {
   /** Dispatches, and commits these operations and everything that is or will be proposed. */
   commit(...ops: readonly Op[]): void {
     for (const op of ops) this.context.propose(op, null);
-    this.context.deliverReady();
+    this.serving.connections.deliverReady();
     this.serving.proposals.commit();
   }
 

@@ -87,11 +87,11 @@ test('past that check, both servers refuse or count a message alike, whatever co
 });
 
 /** Dispatches like `DispatchTimer`. Returns the number of turns. */
-function search({ context, broker }: DestinationServer, until: () => boolean): number {
+function search({ context, broker, serving }: DestinationServer, until: () => boolean): number {
   let turns = 0;
   for (; !until() && broker.groupDispatch.wakeAt === 0; turns += 1) {
     broker.groupDispatch.wake(context.pairClock.now());
-    context.deliverReady();
+    serving.connections.deliverReady();
   }
   return turns;
 }

@@ -56,7 +56,7 @@ describe('a transaction', () => {
     server.send('A', numbered(3));
     const { reader, transaction } = move(server);
     transaction.rollback();
-    server.context.deliverReady();
+    server.serving.connections.deliverReady();
     expect([reader.texts(), server.serving.proposals.ops]).toEqual([['0:1', '1:1', '2:1'], ['requeue']]);
     server.commit();
     expect(server.textsIn('B')).toEqual([]);

@@ -2,9 +2,8 @@
  * A consumer of one queue or topic that has no MQTT session, such as an AMQP link: what its protocol supplies and may
  * call. Only the active server knows consumers.
  *
- * No method sends or proposes anything. After a series of calls, call `ConnectionContext.deliverReady` once: it
- * dispatches messages, proposes the acknowledgements and failures, and calls `onReady`. So a `barrier` that is proposed
- * after that is committed after them.
+ * No method sends or proposes anything. The delivery loop follows by itself: it dispatches messages, proposes the
+ * acknowledgements and failures, and calls `onReady`.
  */
 import type { Message } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';

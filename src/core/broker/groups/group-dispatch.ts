@@ -56,18 +56,24 @@ export class GroupDispatch {
   #dueAt = Infinity;
   /** See `awaitDrain`. */
   readonly #draining = new Map<GroupMember, () => boolean>();
+  readonly #onWork: () => void;
 
-  constructor(queues: Queues, deps: Deps) {
+  /** `onWork`: see `Broker.onWork`. */
+  constructor(queues: Queues, deps: Deps, onWork: () => void) {
     this.#queues = queues;
+    this.#onWork = onWork;
     this.context = {
       ...deps,
       idIndexes: this.idIndexes,
       acknowledgementTimes: this.acknowledgementTimes,
       busy: (dispatcher) => {
         this.#busy.add(dispatcher);
-        this.#withOps.add(dispatcher);
+        this.context.hasOps(dispatcher);
       },
-      hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
+      hasOps: (dispatcher) => {
+        this.#withOps.add(dispatcher);
+        onWork();
+      },
       count: (steps) => void (this.steps += steps),
       sharesUntil: 0,
       isCommitAwaited: false,
@@ -110,7 +116,7 @@ export class GroupDispatch {
 
   /**
    * Limits the failed messages of each queue, because memory is short. A queue in which this many wait for their redelivery hands out
-   * no others. If this many have a count of failures, a further message gets one only if it must wait. Call `dispatch` afterwards.
+   * no others. If this many have a count of failures, a further message gets one only if it must wait.
    */
   limitFailed(failedMax: number): void {
     const isRaised = failedMax > this.context.failedMax;
@@ -164,13 +170,17 @@ export class GroupDispatch {
 
   /** Calls `isDrained` after each `dispatch` until it returns true, and then makes the member ready. Null ends this. */
   awaitDrain(member: GroupMember, isDrained: (() => boolean) | null): void {
-    if (isDrained !== null) this.#draining.set(member, isDrained);
-    else if (this.#draining.size > 0) this.#draining.delete(member);
+    if (isDrained !== null) {
+      this.#draining.set(member, isDrained);
+      this.#onWork();
+    } else if (this.#draining.size > 0) this.#draining.delete(member);
   }
 
   /** Call this when the client may have capacity for messages of its groups. */
   offer(session: GroupMember): void {
-    if (session.groupDeliveries?.hasBlockedOwners === true) this.#withCapacity.add(session);
+    if (session.groupDeliveries?.hasBlockedOwners !== true) return;
+    this.#withCapacity.add(session);
+    this.#onWork();
   }
 
   /**

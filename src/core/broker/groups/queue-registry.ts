@@ -67,6 +67,7 @@ export class QueueRegistry {
           this.#removeIfUnused(queue);
         },
       },
+      ready.onWork,
     );
   }
 

@@ -2,13 +2,19 @@
 import type { GroupMember } from './unacked-deliveries.ts';
 
 export class ReadyMembers {
+  /** Tells the delivery loop that it has work. Dispatchers call it too. */
+  readonly onWork: () => void;
   #members: GroupMember[] = [];
+
+  constructor(onWork: () => void) {
+    this.onWork = onWork;
+  }
 
   /** Has no effect if no client is connected. */
   add(member: GroupMember): void {
     if (!member.isAttached || member.isReady) return;
     member.isReady = true;
-    this.#members.push(member);
+    if (this.#members.push(member) === 1) this.onWork();
   }
 
   /** Returns the members added since the last call. */

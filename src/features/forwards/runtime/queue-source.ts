@@ -177,12 +177,11 @@ export class QueueSource {
   #offerSoon(): void {
     if (this.#isOfferDue) return;
     this.#isOfferDue = true;
-    const { clock, deliverReady } = this.#deps.context;
+    const { clock } = this.#deps.context;
     clock.soon(() => {
       this.#isOfferDue = false;
       if (this.#consumer === null) return;
       this.#consumer.offer();
-      deliverReady();
     });
   }
 

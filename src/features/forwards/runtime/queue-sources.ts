@@ -42,14 +42,13 @@ export class QueueSources {
 
   /** Call this when forwards have started, stopped, paused or resumed. It repeats until `stop`. */
   update(): void {
-    const { context, forwards, running, isPaused } = this.#deps;
+    const { forwards, running, isPaused } = this.#deps;
     const all = new Map(Object.entries(forwards()));
     for (const [name, { isStopped, forward }] of running) if (!isStopped) all.set(name, forward);
     for (const [name, source] of this.#sources) {
       if (source.queue === forwardedQueue(all.get(name) ?? { from: [] })) continue;
       source.close();
       this.#sources.delete(name);
-      context.deliverReady();
     }
     for (const [name, forward] of all) {
       const queue = forwardedQueue(forward);

@@ -104,8 +104,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   createSendQueue(client: JmsClient): SendQueue {
     const queue: SendQueue = new SendQueue(client, () => {
       if (queue.isEmpty) this.#queues.delete(queue);
-      if (!this.connection.isOpen) client.context.deliverReady();
-      else this.#proceed();
+      if (this.connection.isOpen) this.#proceed();
     });
     return queue;
   }
@@ -243,7 +242,7 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
   #flush(): void {
     if (this.#queues.size === 0) return;
     // The acknowledgements that were read come first in the journal.
-    this.deps.context.deliverReady();
+    this.deps.context.flushAcknowledgements();
     for (const queue of this.#queues) {
       queue.flush();
       if (queue.isEmpty) this.#queues.delete(queue);

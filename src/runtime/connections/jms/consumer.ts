@@ -159,7 +159,7 @@ export abstract class JmsConsumer implements Link {
     this.stop('lost', which);
   }
 
-  /** Sends what the broker has assigned, and asks for more. Call `deliverReady` afterwards. */
+  /** Sends what the broker has assigned, and asks for more. */
   deliver(): void {
     const { member, client } = this;
     if (member === null) return;
@@ -186,7 +186,7 @@ export abstract class JmsConsumer implements Link {
     if (member.undelivered >= (client.furthestBehind?.undelivered ?? 0)) client.furthestBehind = member;
   }
 
-  /** Ends the link. Call `deliverReady` afterwards. Can be repeated. */
+  /** Ends the link. Can be repeated. */
   close(end: ConsumerEnd): void {
     this.stop(end);
     this.client.remove(this);

@@ -116,7 +116,7 @@ export class JmsClient {
     return this.links().reduce((sum, { role, unsettled }) => sum + (role === 'producer' ? 0 : unsettled), 0);
   }
 
-  /** Ends the links that the rules no longer allow. Call `deliverReady` afterwards. */
+  /** Ends the links that the rules no longer allow. */
   *reviewAccess(): Generator<number> {
     for (const link of this.#links.keys()) {
       const { destination } = link.node;
@@ -156,7 +156,7 @@ export class JmsClient {
     for (const action of this.#afterRead.splice(0)) action();
     if (this.#whenCommitted.length === 0) return;
     const waiting = this.#whenCommitted.splice(0);
-    this.context.deliverReady();
+    this.context.flushAcknowledgements();
     this.context.propose({ type: 'barrier' }, () => waiting.forEach((done) => done()));
   }
 

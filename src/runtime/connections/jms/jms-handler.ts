@@ -105,7 +105,6 @@ export abstract class JmsHandler<Client extends JmsClient> implements ProtocolHa
     this.deps.containers.remove(client);
     for (const transaction of client.committing) transaction.stopWaiting();
     client.endRead();
-    if (!this.isStopping) client.context.deliverReady();
   }
 
   /** Calls `send` at this interval until the connection ends; 0: never. `ifSilent`: each write starts the interval again. */

@@ -144,10 +144,9 @@ export class JmsService implements Protocol {
 
   /** Ends the links that the rules no longer allow, and suspends such durable subscriptions. Their messages stay. */
   *reviewAccess(warn: (code: string, text: string) => void): Generator<number> {
-    const { broker, clientAdmission, destinations, deliverReady } = this.#context;
+    const { broker, clientAdmission, destinations } = this.#context;
     const { access } = clientAdmission;
     for (const client of this.#containers.all()) yield* client.reviewAccess();
-    if (this.size > 0) deliverReady();
     for (const { name } of broker.queues.all()) {
       // The queue may have changed since the review began.
       const queue = broker.queues.get(name);

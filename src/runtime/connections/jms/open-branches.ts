@@ -126,7 +126,7 @@ export class OpenBranches {
     propose({ type: 'xaJoin', xid }, done);
   }
 
-  /** Undoes the work of a branch that is not proposed, and refuses its commit. Call `deliverReady` afterwards. */
+  /** Undoes the work of a branch that is not proposed, and refuses its commit. */
   fail(xid: string, why: Refusal): void {
     if (isTooLong(xid)) return;
     const branch = this.#open.get(xid);

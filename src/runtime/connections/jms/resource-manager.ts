@@ -68,7 +68,6 @@ export class ResourceManager {
     done(failure === null ? XA_REFUSALS.unknown : xaRolledBack(failure));
   }
 
-  /** Call `deliverReady` afterwards. */
   rollback(xid: string, member: BranchMember, done: Done): void {
     const branch = this.open.get(xid);
     if (branch?.defers(() => this.rollback(xid, member, done))) return;

@@ -153,7 +153,7 @@ export class SendQueue implements Waiter {
     if (!entry.isGranted && send.admit !== null) this.#excess.add(entry);
   }
 
-  /** Proposes the next batch, unless one is in flight. Acknowledgements that must be committed first need `deliverReady`. */
+  /** Proposes the next batch, unless one is in flight. Acknowledgements that must be committed first need `flushAcknowledgements`. */
   flush(): void {
     if (this.#state === 'waiting') this.#refuseExcess();
     if (this.#state !== 'idle') return;

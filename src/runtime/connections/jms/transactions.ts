@@ -161,7 +161,7 @@ export class ClientTransaction {
     if (this.#client === from) this.#client = to;
   }
 
-  /** Undoes the work so far, and returns the first reason. Call `deliverReady` afterwards. */
+  /** Undoes the work so far, and returns the first reason. */
   fail(why: Refusal): Refusal {
     if (this.#failure !== null) return this.#failure;
     this.#failure = why;
@@ -207,7 +207,7 @@ export class ClientTransaction {
     });
   }
 
-  /** Ends a prepared transaction. Call `deliverReady` afterwards. `isFailure`: as for `rollback`. */
+  /** Ends a prepared transaction. `isFailure`: as for `rollback`. */
   resolve(decision: Decision, isFailure: boolean): void {
     if (decision === 'commit') this.#work.committed();
     else this.#work.rollback(isFailure);
@@ -221,13 +221,13 @@ export class ClientTransaction {
     this.#timer ??= clock.after(amqp.transactionTimeout, () => this.#checkTimeout());
   }
 
-  /** Call this if the client can't get the outcome of its commit any more, and `deliverReady` afterwards. */
+  /** Call this if the client can't get the outcome of its commit any more. */
   stopWaiting(): void {
     this.#release();
     this.#work.stopWaiting();
   }
 
-  /** Call `deliverReady` afterwards. Can be repeated. `isFailure`: the program or its messages are the cause. */
+  /** Can be repeated. `isFailure`: the program or its messages are the cause. */
   rollback(isFailure = this.#refusal?.isPermanent ?? true): void {
     for (const outcome of this.#unsettled) if (!outcome.reopen()) outcome.addTo(this.#work);
     this.#work.rollback(isFailure && !this.session.lacksSpace, this.#refusal?.text);
@@ -266,7 +266,6 @@ export class ClientTransaction {
     this.#client.report(this.#failure);
     this.session.hasTimedOut = true;
     this.rollback(isFailure);
-    context.deliverReady();
   }
 
   #release(): void {

@@ -73,7 +73,6 @@ class MqttProtocol implements Protocol {
       snapshot: () => this.#snapshot(),
       publish: (changed) => {
         for (const content of changed) broker.publishTransient(content, null);
-        context.deliverReady();
       },
     });
     const isConnected = (clientId: string): boolean => context.clients.get(clientId) !== null;

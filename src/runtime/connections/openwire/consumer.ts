@@ -136,7 +136,7 @@ export class Consumer extends JmsConsumer {
       clock: host.client.context.clock,
       singlyRead: host.singlyRead,
       prefetch: () => this.#prefetch,
-      onGrown: this.#onWindowGrown,
+      onGrown: () => this.options.onReady(),
     });
   }
 
@@ -167,7 +167,6 @@ export class Consumer extends JmsConsumer {
       this.#pull.cancel = context.clock.after(Math.min(timeoutMs, TIMER_MS_MAX), () => {
         this.#pull = { isOver: true };
         this.options.onReady();
-        context.deliverReady();
       });
     this.client.schedule(this);
   }
@@ -256,11 +255,6 @@ export class Consumer extends JmsConsumer {
     this.#events.accept(this);
   }
 
-  readonly #onWindowGrown = (): void => {
-    this.options.onReady();
-    this.client.context.deliverReady();
-  };
-
   /** A replayed consumer has been told before, and may have a prefetch of 0 until its client has recovered. */
   #startLimit(): void {
     const { consumerId, destination } = this.#info;
@@ -274,7 +268,7 @@ export class Consumer extends JmsConsumer {
       tell,
       holdsBack: () =>
         this.credit === 0 && this.#allowed() < this.#prefetch && (this.member?.undelivered ?? 0) > 0,
-      onRaised: this.#onWindowGrown,
+      onRaised: this.options.onReady,
     });
     if (mustTell) this.#limit.ask();
   }

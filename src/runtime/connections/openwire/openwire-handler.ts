@@ -254,7 +254,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
     format: WireFormat,
   ): void {
     const { advisories, singlyRead, switchover } = this.#shared;
-    const { amqp, clock, pairClock, deliverReady } = this.deps.context;
+    const { amqp, clock, pairClock } = this.deps.context;
     const ms = this.#agreedMs(format);
     let sequence = Math.floor(pairClock.now()) * SEQUENCES_PER_MS;
     this.#hasFailover = isFaultTolerant;
@@ -265,7 +265,6 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
         info: { connectionId, isFaultTolerant, isReconnect },
         replay: new Replay(isReconnect, {
           clock,
-          deliverReady,
           hasUnreadInput: () => this.bufferedBytes > 0,
           knowsBranch: (xid) => this.deps.xa.knows(xid),
         }),

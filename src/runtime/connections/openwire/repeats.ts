@@ -90,7 +90,6 @@ export class Repeats {
       this.#cancel = null;
       this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
       for (const one of this.#held.splice(0)) member.fail(one, null);
-      client.context.deliverReady();
     });
   }
 

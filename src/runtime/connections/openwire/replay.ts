@@ -28,7 +28,6 @@ type BranchReplay = 'replaying' | 'paused' | 'over';
 type Deps = Readonly<{
   clock: Clock;
   hasUnreadInput: () => boolean;
-  deliverReady: () => void;
   /** True if the pair has heard of this branch before. */
   knowsBranch: (xid: string) => boolean;
 }>;
@@ -102,14 +101,13 @@ export class Replay {
    */
   holds(retry: () => void): boolean {
     if (!this.#mayBeRollingBack()) return false;
-    const { clock, deliverReady } = this.#deps;
+    const { clock } = this.#deps;
     this.#holdDeadline = Math.min(this.#holdDeadline, clock.now() + HOLD_MS_MAX);
     if (this.#held.size === 0)
       clock.after(POLL_MS, () => {
         const held = [...this.#held];
         this.#held.clear();
         for (const one of held) one();
-        deliverReady();
       });
     this.#held.add(retry);
     return true;

@@ -192,12 +192,12 @@ export class XaResource implements BranchMember {
   /** A branch can lock only a stored message. The connection gets no direct deliveries after its first transaction has begun. */
   #storeDirectDeliveries(): void {
     const { client } = this;
-    const { broker, deliverReady, propose } = client.context;
+    const { broker, flushAcknowledgements, propose } = client.context;
     const mayHaveSome = !client.hasUsedTransactions && client.delivered > 0;
     client.hasUsedTransactions = true;
     if (!mayHaveSome) return;
     broker.groupDispatch.storeDirect(null);
-    deliverReady();
+    flushAcknowledgements();
     propose({ type: 'barrier' }, this.#host.flow.pause());
   }
 }

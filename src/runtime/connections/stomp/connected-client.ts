@@ -377,7 +377,7 @@ export class ConnectedClient {
       hasReceipt: frame.get('receipt') !== undefined,
       take: () => {
         // Earlier acknowledgements must be committed too, even if the transaction needs no operation of its own.
-        client.context.deliverReady();
+        client.context.flushAcknowledgements();
         return this.#transactions.close(frame);
       },
       onFailure: (why) => this.#answer(frame, rolledBack(why)),

@@ -94,7 +94,7 @@ async function site(options: MemoryPairDeps['forwards'][string] = {}) {
             got.push(textOf(next.message));
         },
       });
-      pair.forwards.context.deliverReady();
+      pair.serving.connections.deliverReady();
       return { got, close: () => consumer.close('clean') };
     },
   };
