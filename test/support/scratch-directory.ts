@@ -6,6 +6,7 @@ import { onTestFinished } from 'vitest';
 /** Creates a directory that is deleted at the end of the test. */
 export async function scratchDirectory(name: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), `lockstep-${name}-`));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  // What the test has started may still be moving a file.
+  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }
