@@ -3,13 +3,15 @@
  * meanwhile. `QueueDeclarer` looks after the queues of the profile.
  */
 import { sourceQueueOf, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import { isDeadLetterQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import { isDeadLetterQueue, type DeclaredQueueView, type Op } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { hasSameSettings } from './stored-settings.ts';
 
 const SWEEP_MS = 5_000;
 const RESOLVE_STEPS = 20;
+/** The number of queues whose changes share an entry. */
+const BATCH_MAX = 50;
 
 export type SettingsSweepDeps = Readonly<{
   resolver: SettingsResolver;
@@ -24,6 +26,8 @@ export class SettingsSweep implements BrokerPlugin {
   /** The queues that were checked since the profile last changed. Null if this server is not active. */
   #checked: WeakSet<DeclaredQueueView> | null = null;
   readonly #callers: (() => void)[] = [];
+  /** The names of the queues in the last proposal, until that is decided. */
+  #batch: string[] | null = null;
   #cancelTimer: Cancel | null = null;
   /** The settings of a queue also depend on whether others name it for their dead letters. */
   #deadLetterVersion = 0;
@@ -56,7 +60,7 @@ export class SettingsSweep implements BrokerPlugin {
   end(): void {
     this.#context.broker.queues.onFirstDeadLetter = null;
     this.#cancelTimer?.();
-    this.#checked = null;
+    this.#checked = this.#batch = null;
     this.#answerCallers();
   }
 
@@ -105,11 +109,24 @@ export class SettingsSweep implements BrokerPlugin {
     if (this.#checked !== null) turnsOf(this.#context.clock).start(this.#sweep(this.#checked));
   };
 
-  #check(queue: DeclaredQueueView): void {
+  /** The change is decided on the state that it will meet. Otherwise it could undo an operator's command that is in flight. */
+  #check({ name }: DeclaredQueueView): void {
+    if (this.#changesFor(name).length === 0) return;
+    if (this.#batch !== null && this.#batch.length < BATCH_MAX) return void this.#batch.push(name);
+    const batch = (this.#batch = [name]);
+    const decide = (): Op[] => {
+      if (this.#batch === batch) this.#batch = null;
+      return batch.flatMap((one) => this.#changesFor(one));
+    };
+    this.#context.proposeExclusive(decide, () => undefined);
+  }
+
+  #changesFor(name: string): Op[] {
     const { resolver, isInProfile } = this.#deps;
-    if (sourceQueueOf(queue.name).startsWith('forward/') || isInProfile(queue.name)) return;
+    const queue = this.#context.broker.queues.get(name);
+    if (queue === null || sourceQueueOf(name).startsWith('forward/') || isInProfile(name)) return [];
     const wanted = resolver.resolve(queue);
-    if (!hasSameSettings(queue, wanted)) this.#context.propose({ type: 'configureQueue', ...wanted }, null);
+    return hasSameSettings(queue, wanted) ? [] : [{ type: 'configureQueue', ...wanted }];
   }
 
   #answerCallers(): void {

@@ -189,3 +189,22 @@ test('queues from before format 5 get the new defaults on both servers, and keep
     expect(settingsOf(durable)).toMatchObject({ whenFull: 'refuse', redeliveryDelay: 1_000 });
   }
 });
+
+test("the sweep does not undo an operator's command that is in flight", async () => {
+  const pair = await AmqpPair.start();
+  const { settings } = plainQueue('made');
+  const define = (failuresMax: number) =>
+    ({
+      type: 'defineQueue',
+      origin: 'operator',
+      name: 'made',
+      settings: { ...settings, failuresMax },
+    }) as const;
+  await pair.commit(define(5));
+  pair.server.replication.pipeline.propose(define(7), null);
+  // This makes the sweep check the queue now.
+  pair.server.broker.queues.onFirstDeadLetter?.('made');
+  await pair.run(1_000);
+  const made = required(pair.server.broker.queues.get('made'), 'the queue');
+  expect(settingsOf(made)).toMatchObject({ failuresMax: 7, redeliveryDelay: 1_000 });
+});
