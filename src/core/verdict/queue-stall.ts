@@ -49,6 +49,8 @@ export type ConsumerFacts = Readonly<{
   /** See `ConsumerClient`. */
   whyNotRead?: string | null;
   usesXa?: boolean;
+  /** See `DeliveryMemory`. */
+  isAtShare?: boolean;
   /** Present if it is a forward. `failure`: why it is not sending. */
   forward?: Readonly<{ name: string; failure: Pick<QueueStall, 'why' | 'todo'> | null }> | undefined;
 }>;
@@ -251,7 +253,7 @@ function failingStall(facts: StallFacts): QueueStall | null {
     : null;
 }
 
-function heldStall({ isForTopics, consumers, ageMs }: StallFacts): QueueStall | null {
+function heldStall({ isForTopics, consumers, ready, ageMs }: StallFacts): QueueStall | null {
   if (isForTopics === true && consumers.some(isHung))
     return {
       cause: 'failing',
@@ -276,9 +278,16 @@ function heldStall({ isForTopics, consumers, ageMs }: StallFacts): QueueStall | 
   if (hung.length === 0) return null;
   const worst = hung.reduce((a, b) => (b.unacknowledged > a.unacknowledged ? b : a));
   const others = hung.length === 1 ? '' : `, like ${countWithNoun(hung.length - 1, 'other consumer')}`;
+  const why = `consumer ${consumerText(worst)} holds ${countWithNoun(worst.unacknowledged, 'message')} and has acknowledged none for ${durationText(worst.heldMs)}${others}`;
+  if (worst.isAtShare === true && ready > 0)
+    return {
+      cause: 'notAcknowledging',
+      why: `${why}, and the server has no memory to send it more`,
+      todo: 'if it acknowledges in batches, make them smaller or give both servers more memory. Otherwise check that program',
+    };
   return {
     cause: 'notAcknowledging',
-    why: `consumer ${consumerText(worst)} holds ${countWithNoun(worst.unacknowledged, 'message')} and has acknowledged none for ${durationText(worst.heldMs)}${others}`,
+    why,
     todo: hung.some(({ usesXa }) => usesXa)
       ? 'check that program, and restart it. With XA, a consumer keeps its messages if its manager skips a rollback, as Bitronix does after a failover, or rolls back a resumed branch: see docs/clients/xa.md#traps-in-the-client'
       : 'check that program, or disconnect it so that they are redelivered',

@@ -78,6 +78,7 @@ export function consumerViewOf(
     isPassedOver: dispatcher.isPassedOver(member),
     whyNotRead: consumer.client?.whyNotRead?.() ?? null,
     usesXa: consumer.client?.usesXa?.() === true,
+    isAtShare: consumer.memory?.isAtShare === true,
     holdsGroup: dispatcher.isHoldingFor(member, consumer),
   };
 }

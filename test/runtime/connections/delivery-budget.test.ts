@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { ConsumerAccount } from '../../../src/runtime/connections/delivery/consumer-account.ts';
 import { DELIVERY_BYTES, DeliveryBudget } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
+import { flowOf } from '../../../src/server/queues/queue-flow.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { publish as publishOp } from '../../support/memory/broker-harness.ts';
@@ -152,6 +153,25 @@ test('consumers with a large prefetch share the deliveries without an outcome, a
     }
   expect(numbers(5).map((n) => pair.lengthOf(`q${n}`))).toEqual([0, 0, 0, 0, 0]);
 });
+
+test.each([
+  [1_000, true],
+  [20, false],
+])(
+  'a consumer that waits for its batch of %d is told apart from one that hangs',
+  async (prefetch, isShort) => {
+    const pair = await AmqpPair.start({ deliveryBytesMax: 400 * DELIVERY_BYTES });
+    const worker = await StompClient.connect(pair);
+    await worker.send(...numbers(300).map((n) => frame('SEND|destination:/queue/q|persistent:true', `${n}`)));
+    await worker.send(frame(`SUBSCRIBE|id:1|destination:/queue/q|ack:client|prefetch-count:${prefetch}`));
+    await pair.run(11_000);
+    const { stall } = flowOf(pair.server.broker.queue('q'), [], pair.server, pair.server.connections.now());
+    expect([stall.cause, stall.why.includes('no memory to send it more')]).toEqual([
+      'notAcknowledging',
+      isShort,
+    ]);
+  },
+);
 
 test('searches for retained messages count, and find all of them with a small share', async () => {
   const { server, use } = await serving(400_000);

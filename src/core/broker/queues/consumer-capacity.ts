@@ -23,6 +23,8 @@ export type ConsumerClient = Readonly<{
 export interface DeliveryMemory {
   /** It gets no more before `sentAll`, or before its turn. */
   readonly isFull: boolean;
+  /** It has as many deliveries without an outcome as the server has memory for. */
+  readonly isAtShare?: boolean;
   /** Returns false if this message must wait for memory. It is then full, and the consumer calls `offer` when it has its turn. */
   admits(message: Message): boolean;
   assigned(message: Message): void;

@@ -73,6 +73,10 @@ export class ConsumerAccount implements Account, Waiter, DeliveryMemory {
     return this.#deps.budget.isWaitingForLarge(this);
   }
 
+  get isAtShare(): boolean {
+    return this.#deps.budget.isWaitingForUnsettled(this);
+  }
+
   admits(message: Message): boolean {
     const body = this.#bodyOf(message);
     if (body === null || this.#deps.budget.admits(this, body)) return true;

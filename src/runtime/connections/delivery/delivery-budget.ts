@@ -132,6 +132,10 @@ export class DeliveryBudget {
     return this.#forLarge.size > 0 && this.#forLarge.has(waiter);
   }
 
+  isWaitingForUnsettled(waiter: Waiter): boolean {
+    return this.#forUnsettled.has(waiter);
+  }
+
   leave(waiter: Waiter): void {
     this.#forLarge.delete(waiter);
     this.#forUnsettled.delete(waiter);
