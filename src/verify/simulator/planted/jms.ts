@@ -4,7 +4,7 @@ import type { Destinations } from '../../../runtime/connections/index.ts';
 import type { Plant } from '../pair/plant.ts';
 
 /** Replaces one method of a server's destinations. */
-export const withMethod = <K extends 'openQueue' | 'openTemporary' | 'beginTransaction'>(
+const withMethod = <K extends 'openQueue' | 'openTemporary' | 'beginTransaction'>(
   name: K,
   replace: (real: Destinations[K], destinations: Destinations) => Destinations[K],
 ): Plant => ({
