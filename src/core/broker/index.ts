@@ -88,7 +88,6 @@ export { type MessageQueue } from './queues/message-queue.ts';
 export { isOverdue, queuedBytes, queuedTimes, readMessage } from './checkpoint/stored-page.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 export { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
-export { type RetainedBounds, type RetainedCandidate } from './retained/retained-store.ts';
 export {
   DROP_REASONS,
   dropReasonsOf,

@@ -43,7 +43,6 @@ export {
   type DeliveryEncoder,
   type SessionLimits,
   type MqttSessionDeps,
-  type RetainableMessage,
   type SubscriptionMemory,
   type NegotiatedSettings,
 } from './session/index.ts';

@@ -10,7 +10,6 @@ import {
   type MessageContent,
   type Refused,
 } from '../../core/broker/index.ts';
-import type { RetainableMessage } from '../../core/mqtt/index.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import type { MqttOptions } from './mqtt/options.ts';
 
@@ -102,7 +101,10 @@ export class Admission {
   }
 
   /** Returns the limit on retained messages that this one would exceed; null if there is none. */
-  retainedLimitFor({ address, payload, properties }: RetainableMessage, publisher: string): string | null {
+  retainedLimitFor(
+    { address, payload, properties }: Pick<MessageContent, 'address' | 'payload' | 'properties'>,
+    publisher: string,
+  ): string | null {
     if (payload.length === 0) return null;
     const { broker, options } = this.#deps;
     const excess = broker.retainedExcess(

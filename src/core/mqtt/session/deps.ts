@@ -30,7 +30,7 @@ export type SessionLimits = Readonly<{
   capabilities: Capabilities;
 }>;
 
-export type RetainableMessage = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array }>;
+type RetainableMessage = Pick<MessageContent, 'address' | 'payload' | 'properties'>;
 
 /** What a session asks of the server's `Admission`. */
 type Admission = Readonly<{

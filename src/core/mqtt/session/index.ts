@@ -10,7 +10,6 @@ export {
   type AuthMechanisms,
   type SessionLimits,
   type MqttSessionDeps,
-  type RetainableMessage,
   type SubscriptionMemory,
 } from './deps.ts';
 export { secondsLeft } from './expiry.ts';
