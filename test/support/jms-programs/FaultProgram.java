@@ -13,6 +13,7 @@ import org.apache.activemq.command.ActiveMQMessage;
  *
  *     perTransaction   each transaction has a consumer of its own
  *     outage           all transactions fail for this long (ms), from the first message on
+ *     neverRefused     every commit must succeed
  *     plain            the session works outside of the branches of its connection
  *     failsAfter       a listener works for this long (ms) before it fails
  *     expiresEvery     so often a message has a short time to live
@@ -183,7 +184,7 @@ class FaultProgram extends Program {
         else if (fails) session.recover();
         else for (Message one : batch) one.acknowledge();
       } catch (JMSException failure) {
-        if (out == null) throw failure;
+        if (out == null || step.has("neverRefused")) throw failure;
         transactions.rollback();
       }
       batch.clear();

@@ -34,17 +34,19 @@ const HABITS = {
     step: { perTransaction: true, outage: 2_000 },
     client: { [`${POLICY}.maximumRedeliveries`]: 6 },
   }),
-  listener: ({ random }) => ({
+  listener: ({ random, isCalm }) => ({
     verb: 'listen',
     mode: 'transacted',
     step: { failEvery: random.oneOf([3, 7]), failsAfter: 400 },
+    // A failover just after a rollback makes the client reject messages unseen: see differences.ts.
+    client: { 'jms.checkForDuplicates': String(isCalm) },
   }),
   // If every branch is resumed, the client never learns of a rollback: see docs/clients/xa.md.
   resumes: ({ random, isCalm }) => ({
     mode: 'xa',
     step:
       isCalm && random.chance(0.6)
-        ? { resumes: 'always' }
+        ? { resumes: 'always', neverRefused: true }
         : { resumes: 'untilRollback', failEvery: failures(random) },
   }),
   resumesPerTransaction: ({ random }) => ({
@@ -128,7 +130,6 @@ export function containerProgram(seed: number, fault: Fault): Readonly<{ terms: 
     expiresEvery,
     pause: random.oneOf([5, 20]),
     joinerCloses: hasXa && random.chance(0.4),
-    // A calm program has no fault to wait for.
     atLeast: 30,
   });
   add('stop', 'all');

@@ -314,6 +314,11 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'client',
+    what: 'If a connection is lost just after a listener has rolled back, prefetched messages can become dead letters unseen',
+    why: 'The client rejects them as repeats. Return them with `lockstep queue return` after the program has restarted, or set `jms.checkForDuplicates=false`',
+  },
+  {
+    kind: 'client',
     what: 'The last asynchronous sends before a crash or a lost connection can be lost',
     why: 'The client does not repeat them. Use `trackMessages=true`, or transactions',
   },
