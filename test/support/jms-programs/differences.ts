@@ -319,6 +319,11 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'client',
+    what: 'If a connection is lost again while the client restores it, a consumer can stop getting messages',
+    why: 'The client restores it with a prefetch of 0, and may fail to raise that. The messages stay in the queue. Disconnect the client with `lockstep clients disconnect`',
+  },
+  {
+    kind: 'client',
     what: 'The last asynchronous sends before a crash or a lost connection can be lost',
     why: 'The client does not repeat them. Use `trackMessages=true`, or transactions',
   },
