@@ -413,6 +413,8 @@ export class Connections {
     // Handle the clients that left during the drain first, because `#resumeReading` may read their new CONNECT.
     this.#forEachPlugin((plugin) => plugin.undrained?.());
     this.#resumeReading();
+    // The loop has skipped the work that the broker reported during the drain.
+    this.deliverReady();
     this.#review.clear();
     this.#review.check();
   }

@@ -553,3 +553,17 @@ test('a consumer gets its messages, and its outcomes are proposed, without a cal
   await endOfTurn();
   expect(server.serving.proposals.ops).toContain('settleShared');
 });
+
+test('after a cancelled drain, a consumer without a connection gets what has become ready meanwhile', async () => {
+  const server = await DestinationServer.start();
+  server.send('q', ['0']);
+  const receiver = server.receiver('q', { credit: 0 });
+  server.commit();
+  await server.serving.connections.drain();
+  receiver.flow(1);
+  await server.clock.runUntil(() => false, 10);
+  expect(receiver.texts()).toEqual([]);
+  server.serving.connections.undrain();
+  await server.clock.runUntil(() => false, 10);
+  expect(receiver.texts()).toEqual(['0']);
+});
