@@ -567,3 +567,17 @@ test('after a cancelled drain, a consumer without a connection gets what has bec
   await server.clock.runUntil(() => false, 10);
   expect(receiver.texts()).toEqual(['0']);
 });
+
+test('a message that a consumer has failed on has DUP for MQTT, even if another one has only prefetched it since', async () => {
+  const server = await DestinationServer.start();
+  server.send('q', ['0']);
+  const receiver = server.receiver('q', { credit: 2 });
+  receiver.consumer.fail(receiver.next().unacked, 'no ink');
+  server.commit();
+  receiver.consumer.release(receiver.next().unacked);
+  receiver.close();
+  const client = server.serving.connected('device');
+  client.send(subscribePacket(1, '$queue/q'));
+  server.commit();
+  expect(client.packets()).toContain('$queue/q=0 q1 #1 d');
+});

@@ -60,9 +60,10 @@ export class Handover {
   }
 
   lend(unacked: UnackedDelivery, now: number): void {
-    const { member, isRedelivery } = unacked;
+    const { member, isRedelivery, source, number } = unacked;
     unacked.counters = this.#deps.counters.consumers.get(member);
-    unacked.counters?.onAssigned(true, isRedelivery, now);
+    // A message that was only prefetched does not count again.
+    unacked.counters?.onAssigned(true, isRedelivery && !source.isCounted(number), now);
     member.groupDeliveries?.assign(unacked);
     this.#deps.turns.onLent(unacked);
     this.#deps.context.ready(member);

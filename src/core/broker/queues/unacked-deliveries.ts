@@ -121,7 +121,6 @@ export class UnackedDelivery {
   /** The size of the message, also after `takeDelivery`. */
   readonly bytes: number;
   /** True if it was or may have been sent before, to this member or another. */
-  /** True if it counts as a redelivery for operators. A message that was only prefetched does not count again. */
   readonly isRedelivery: boolean;
   /** The queue that contains the message, or that will store it. */
   readonly source: DispatchQueue<UnackedDelivery>;
@@ -153,7 +152,7 @@ export class UnackedDelivery {
     this.member = fields.member;
     this.delivery = fields.delivery;
     this.bytes = message.bytes;
-    this.isRedelivery = fields.isRedelivery && !source.isCounted(number);
+    this.isRedelivery = fields.isRedelivery;
     this.#stage = fields.stage;
     this.#unstored = fields.stage === 'direct' ? { message, outcome: null } : null;
     this.source = source;
