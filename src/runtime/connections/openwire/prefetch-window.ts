@@ -11,7 +11,7 @@ import type { Cancel, Clock } from '../../../base/index.ts';
 const FIRST_SIZE = 8;
 const GROWTH = 4;
 const STEP_MS_MIN = 15;
-/** One such consumer may be a listener that was idle for days. Longer work counts from the second in a row. */
+/** One such consumer may have hung. Longer work counts from the second in a row. */
 const FIRST_WORK_MS_MAX = 1_000;
 /** The part of a long time that is left after a quicker consumer. */
 const DECAY = 0.9;
@@ -28,6 +28,7 @@ export class PrefetchWindow {
   readonly #stepMs: number;
   #size: number;
   #firstSentAt: number | null = null;
+  #sent = 0;
   #cancel: Cancel | null = null;
 
   /** `queue`: null if the consumer always gets its whole prefetch. */
@@ -46,7 +47,7 @@ export class PrefetchWindow {
 
   /** Call this for each message. */
   onSent(): void {
-    if (this.#firstSentAt !== null) return;
+    if ((this.#sent += 1) > 1) return;
     this.#firstSentAt = this.#deps.clock.now();
     this.#growLater();
   }
@@ -63,7 +64,9 @@ export class PrefetchWindow {
     const { clock, singlyRead } = this.#deps;
     if (this.#queue === null || this.#firstSentAt === null || taken === 0) return;
     if (taken > 1) return void singlyRead.delete(this.#queue);
-    const [workMs, earlier] = [clock.now() - this.#firstSentAt, singlyRead.get(this.#queue)];
+    // One that was sent no second message may have been idle all the time.
+    const workMs = this.#sent > 1 ? clock.now() - this.#firstSentAt : 0;
+    const earlier = singlyRead.get(this.#queue);
     singlyRead.set(
       this.#queue,
       earlier === undefined ? Math.min(workMs, FIRST_WORK_MS_MAX) : Math.max(workMs, DECAY * earlier),

@@ -460,3 +460,21 @@ describe('after a consumer has taken a single message', () => {
     expect(await consume(7_000)).toBe(250);
   });
 });
+
+test('listeners that were idle after their only message do not hold up a consumer of batches', async () => {
+  const pair = await AmqpPair.start();
+  for (const text of ['first', 'second']) {
+    await pair.fill('q', text);
+    const listener = await OpenWireClient.connect(pair);
+    await listener.consume('q', { prefetch: 250 });
+    await pair.until(() => listener.messages.length === 1, 5_000);
+    listener.write(listener.ack(listener.messages));
+    await pair.run(20_000);
+    listener.write({ kind: 'RemoveInfo', id: listener.consumerId, lastDelivered: -1 });
+  }
+  await pair.fill('q', ...Array.from({ length: 200 }, () => 'm'));
+  const batch = await OpenWireClient.connect(pair);
+  await batch.consume('q', { prefetch: 250 });
+  await pair.run(1_000);
+  expect(batch.messages.length).toBe(200);
+});
