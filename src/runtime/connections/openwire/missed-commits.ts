@@ -16,6 +16,12 @@ export class MissedCommits {
     return this.#mayRepeat;
   }
 
+  /** True if it names only committed messages. The client sends that if the branch has met a message that had expired. */
+  coversAll(ack: Ack): boolean {
+    const last = this.#listed?.last;
+    return ack.count === this.#listedIn(ack) && !!last && ack.last !== null && isSameMessage(last, ack.last);
+  }
+
   /** Returns the acknowledgement without the messages that are committed already. */
   deduct(ack: Ack): Ack {
     const count = ack.count - this.#listedIn(ack);
@@ -28,7 +34,7 @@ export class MissedCommits {
     else if (ack.count > this.#listedIn(ack)) this.#listed = ack;
   }
 
-  /** From now on, an acknowledgement of those messages may mean that the program has processed them again. */
+  /** Call this also for a rollback that may come unnoticed. From now on, an acknowledgement of those messages may mean that the program has processed them again. */
   onRolledBack(): void {
     this.#mayRepeat ||= this.#listed !== null;
     this.#listed = null;

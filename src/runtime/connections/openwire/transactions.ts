@@ -77,7 +77,10 @@ export class OpenWireTransactions extends Transactions<number> {
       if (ack.transactionId?.kind === 'XaTransactionId') consumer?.onBranchGone(ack);
       return transaction;
     }
-    const isKnown = consumer?.acknowledge(ack, transaction);
+    const isEmpty = consumer?.missedCommits.coversAll(ack) === true;
+    const isKnown = isEmpty || consumer?.acknowledge(ack, transaction);
+    // No delivery would tell the consumer of this branch's outcome.
+    if (isEmpty || isKnown === false) consumer?.missedCommits.onRolledBack();
     if (transaction === null) return null;
     this.#numbers.forget(transaction);
     if (isKnown !== true) transaction.fail(INTERRUPTED);

@@ -663,6 +663,12 @@ describe('a consumer whose client has missed the commits of resumed branches', (
     expect([pair.lengthOf('orders'), pair.lengthOf('replies')]).toEqual([0, 3]);
   });
 
+  test('may acknowledge only those again, and they are not deducted afterwards', async () => {
+    const { pair, run } = await withThree();
+    expect([await run('a', 1, 'commit'), await run('b', 1, 'commit')]).toEqual(['ok', 'ok']);
+    expect([await run('c', 2, 'commit'), pair.lengthOf('orders')]).toEqual(['no answer', 2]);
+  });
+
   test('must reconnect after a rollback, which may have shown a committed message again', async () => {
     const { pair, client, run } = await withThree();
     await run('a', 1, 'commit');
