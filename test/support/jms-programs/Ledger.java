@@ -44,9 +44,9 @@ class Ledger {
       // Seeing a message in a transaction is not enough.
       List<String> kept = batch.names().stream().filter(name -> stored.containsKey(name) || (!check.has("out") && shown.containsKey(name))).toList();
       for (String name : batch.names()) {
-        // A queue with a time to live keeps what has expired as a dead letter.
+        // The client may acknowledge a message that has just expired together with a later one. It is then no dead letter.
         boolean mayExpire = check.has("mayExpire");
-        boolean isConfirmed = batch.outcome() == Outcome.CONFIRMED || (batch.outcome() == Outcome.SHORT_LIVED && mayExpire) || (batch.outcome() == Outcome.NOT_AWAITED && arrived.contains(name));
+        boolean isConfirmed = !mayExpire && (batch.outcome() == Outcome.CONFIRMED || (batch.outcome() == Outcome.NOT_AWAITED && arrived.contains(name)));
         String rule =
             isConfirmed && !kept.contains(name) ? "lost"
             : batch.outcome() == Outcome.IN_DOUBT && !kept.isEmpty() && !kept.contains(name) ? "partlyCommitted"

@@ -54,13 +54,14 @@ const HABITS = {
     step: { resumes: 'always', perTransaction: true, failEvery: failures(random) },
     client: { 'jms.checkForDuplicates': 'false' },
   }),
-  rollsBackEarly: ({ random }) => ({
+  // After a failed `end` without a rollback, a consumer that stays open may acknowledge nothing more: see docs/clients/xa.md.
+  rollsBackEarly: ({ random, isCalm }) => ({
     mode: 'xa',
-    step: { early: true, failEvery: random.oneOf([3, 7]), perTransaction: random.chance(0.3) },
+    step: { early: true, failEvery: random.oneOf([3, 7]), perTransaction: random.chance(0.3) || !isCalm },
   }),
   skipsRollback: ({ random }) => ({
     mode: 'xa',
-    step: { skips: true, failEvery: failures(random), perTransaction: random.chance(0.7) },
+    step: { skips: true, failEvery: failures(random), perTransaction: true },
   }),
   plainBesideBranch: () => ({ mode: 'individual', step: { plain: true }, client: { 'jms.xaAckMode': 4 } }),
 } satisfies Record<string, (draw: Draw) => Habit>;
