@@ -15,7 +15,7 @@ import { DirectDeliveries, takesDirect } from './direct-deliveries.ts';
 import type { DispatchLimits } from './dispatch-limits.ts';
 import type { DispatchedQueue, Source } from './dispatched-queue.ts';
 import type { DispatcherContext, ScheduledDispatcher } from './dispatcher-context.ts';
-import { Handover } from './handover.ts';
+import { Assigner } from './assigner.ts';
 import { LocalMigration } from './local-migration.ts';
 import { MemberTurns } from './member-turns.ts';
 import { OversizedMessages } from './oversized-messages.ts';
@@ -47,7 +47,7 @@ export class Dispatcher implements ScheduledDispatcher {
   readonly #settlements: Settlements;
   readonly #oversized: OversizedMessages;
   readonly #turns: MemberTurns;
-  readonly #handover: Handover;
+  readonly #assigner: Assigner;
   readonly #bounds: BoundsKeeper;
   readonly #scan: QueueScan;
   /** Null until a message was delivered directly. */
@@ -76,7 +76,7 @@ export class Dispatcher implements ScheduledDispatcher {
       settlements,
       context,
     }));
-    const handover = (this.#handover = new Handover({
+    const assigner = (this.#assigner = new Assigner({
       owner: this,
       queue,
       context,
@@ -92,7 +92,7 @@ export class Dispatcher implements ScheduledDispatcher {
       settlements,
       members,
       selections,
-      handover,
+      assigner,
       bounds,
       oversized,
     });
@@ -259,7 +259,7 @@ export class Dispatcher implements ScheduledDispatcher {
     );
     (this.#direct ??= new DirectDeliveries()).add(unacked, send);
     this.#turns.take(plain, next);
-    this.#handover.lend(unacked, now);
+    this.#assigner.lend(unacked, now);
     this.counters.unstored += 1;
     this.#context.busy(this);
     return true;
@@ -287,7 +287,7 @@ export class Dispatcher implements ScheduledDispatcher {
     this.#dispatchedAt = now;
     const assignment = { member, delivery: this.#turns.deliveryFor(member, available.queued) };
     this.#turns.take(selection, assignment);
-    this.#handover.assign(available, assignment, now);
+    this.#assigner.assign(available, assignment, now);
     return true;
   }
 
@@ -348,7 +348,7 @@ export class Dispatcher implements ScheduledDispatcher {
     const { bounds } = this.#queue.source;
     const ops = this.#direct?.takeOps(group) ?? [];
     if (bounds?.hasOp === true) ops.unshift(bounds.takeOp());
-    this.#handover.takeOps(group, ops);
+    this.#assigner.takeOps(group, ops);
     this.#settlements.takeOps(group, Math.max(now, this.#dispatchedAt), ops);
     // `onMigrated` relies on the local queue's messages being committed first.
     if (this.#direct?.isStoring === true) return ops;
@@ -387,9 +387,9 @@ export class Dispatcher implements ScheduledDispatcher {
     this.#context.clientDrops.count(isRead ? 'tooLarge' : 'backlog', 1);
   }
 
-  /** See `Handover.settled`. */
+  /** See `Assigner.settled`. */
   settled(unacked: UnackedDelivery | null, queued: QueuedMessage | null): void {
-    this.#handover.settled(unacked, queued);
+    this.#assigner.settled(unacked, queued);
   }
 
   /** Call this when the durable queue has got the oldest message that is being moved there. */
@@ -443,7 +443,7 @@ export class Dispatcher implements ScheduledDispatcher {
     this.#direct = null;
     this.#oversized.clear();
     this.#settlements.clear();
-    this.#handover.clear();
+    this.#assigner.clear();
     this.#migration.clear();
   }
 }

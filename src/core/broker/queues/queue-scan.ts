@@ -5,7 +5,7 @@ import type { ConnectedMembers } from './connected-members.ts';
 import type { CursorReader } from './cursor.ts';
 import type { AvailableMessage } from './dispatch-queue.ts';
 import type { Source } from './dispatched-queue.ts';
-import type { Handover, HandoverDeps } from './handover.ts';
+import type { Assigner, AssignerDeps } from './assigner.ts';
 import type { OversizedMessages } from './oversized-messages.ts';
 import type { Selection } from './selection.ts';
 import type { Selections } from './selections.ts';
@@ -21,11 +21,11 @@ const READ_STEP_BYTES = 8 * 1024;
 /** For each message that a cursor skips. */
 const SKIP_STEPS = 0.25;
 
-export type QueueScanDeps = Omit<HandoverDeps, 'counters'> &
+export type QueueScanDeps = Omit<AssignerDeps, 'counters'> &
   Readonly<{
     members: ConnectedMembers;
     selections: Selections;
-    handover: Handover;
+    assigner: Assigner;
     bounds: BoundsKeeper;
     oversized: OversizedMessages;
   }>;
@@ -77,7 +77,7 @@ export class QueueScan {
       if (assignment !== null) {
         cursor.shift(queued.number);
         this.#deps.turns.take(selection, assignment);
-        this.#deps.handover.assign(available, assignment, now);
+        this.#deps.assigner.assign(available, assignment, now);
         return true;
       }
       if (candidates.size === 0) return false;

@@ -7,8 +7,8 @@
  *
  * Of the last two, a client may have a share of what is still free. So slow clients get less and less, and there is always
  * some left for a fast one. A large message waits for its turn. One further body is for a client that is not known to be slow,
- * even during a memory alarm. Accounts report what they add, and are recounted from time to time,
- * so sending and acknowledging cost almost nothing. Source: docs/reference/limits.md, "Memory".
+ * even during a memory alarm. Accounts report what they add, and are recounted from time to time, so sending and
+ * acknowledging cost almost nothing. Source: docs/reference/limits.md, "Memory".
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import type { Holder } from '../memory-budget.ts';

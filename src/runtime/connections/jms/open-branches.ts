@@ -157,9 +157,9 @@ export class OpenBranches {
     const hasEnded = isOrderly && branch.associationsOf(member) === 0;
     branch.members.delete(member);
     if (branch.stage !== 'open') return this.releaseIfAlone(branch);
-    const [heir] = branch.members.keys();
-    if (!hasEnded || heir === undefined) this.fail(branch.xid, FAILURES.interrupted);
-    else branch.transaction.passOn(member.client, heir.client);
+    const [other] = branch.members.keys();
+    if (!hasEnded || other === undefined) this.fail(branch.xid, FAILURES.interrupted);
+    else branch.transaction.passOn(member.client, other.client);
   }
 
   /** Without a connection, a prepared branch needs only its locks. */

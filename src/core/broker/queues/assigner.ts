@@ -20,7 +20,7 @@ import type { QueueCounters } from './queue-counters.ts';
 import type { Settlements } from './settlements.ts';
 import { UnackedDelivery, type GroupMember } from './unacked-deliveries.ts';
 
-export type HandoverDeps = Readonly<{
+export type AssignerDeps = Readonly<{
   owner: ScheduledDispatcher;
   queue: DispatchedQueue;
   context: DispatcherContext;
@@ -29,12 +29,12 @@ export type HandoverDeps = Readonly<{
   settlements: Settlements;
 }>;
 
-export class Handover {
-  readonly #deps: HandoverDeps;
+export class Assigner {
+  readonly #deps: AssignerDeps;
   /** The messages to move to durable sessions with the next proposal; null if there are none. */
   #transfers: Map<GroupMember, number[]> | null = null;
 
-  constructor(deps: HandoverDeps) {
+  constructor(deps: AssignerDeps) {
     this.#deps = deps;
   }
 
