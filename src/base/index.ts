@@ -186,3 +186,14 @@ export {
   type StateMemoryReport,
   type StateUse,
 } from './state-memory.ts';
+export {
+  addFlows,
+  isBusier,
+  isTrafficSort,
+  NO_FLOW,
+  TRAFFIC_SORTS,
+  trafficValue,
+  type Flow,
+  type Traffic,
+  type TrafficSort,
+} from './traffic.ts';

@@ -1,9 +1,18 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../admin/index.ts';
-import { bytesText, minuteText, pluralText, jmsProtocolText, type ServerName } from '../../base/index.ts';
+import {
+  bytesText,
+  minuteText,
+  pluralText,
+  isTrafficSort,
+  jmsProtocolText,
+  TRAFFIC_SORTS,
+  type ServerName,
+} from '../../base/index.ts';
 import { stallText } from '../../core/verdict/index.ts';
 import { sendToActive, readFromActive, printRefusal, type Servers } from './active-server.ts';
+import { addTopCommand, flowText } from './busiest.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { parseCertainTimeSpan, parseTimeSpan } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -56,8 +65,8 @@ export function addClientsCommand(
     .addOption(
       new Option(
         '--sort <order>',
-        'longest queue first, longest away first, or by name; default with --search or --all: name',
-      ).choices(['longest', 'away', 'name']),
+        'longest queue first, longest away first, by name, or the busiest first as in clients top; default with --search or --all: name',
+      ).choices(['longest', 'away', 'name', ...Object.keys(TRAFFIC_SORTS)]),
     )
     .option('--all', 'include clients whose sessions end with their connections', false)
     .addOption(
@@ -87,10 +96,12 @@ export function addClientsCommand(
         console.log('There are too many clients to search all of them. These are the first matches.');
       if (page.next !== null) console.log(`For more, add --after ${quoteClientId(page.next)}`);
       else if (search === null && unusedFor === 0 && !slowFailover) {
-        if (!all) for (const line of await transientLines(server, options)) console.log(line);
+        if (!all && !isTrafficSort(sort))
+          for (const line of await transientLines(server, options)) console.log(line);
         for (const line of await otherLines(await serversOf(server, options))) console.log(line);
       }
     });
+  addTopCommand(clients);
   serverCommand(clients, 'show', 'show a client, its topic filters or links, and why it last disconnected')
     .argument('<client-id>', 'client ID')
     .option(...AMQP_FLAG)
@@ -204,7 +215,17 @@ async function transientLines(server: ServerName, options: TargetOptions): Promi
 }
 
 const lineOf = (row: Row): string =>
-  `${quoteClientId(row.clientId)}  ${row.protocol === undefined ? '' : `${jmsProtocolText(row.protocol, row.address !== null)}, `}${usageText(row)}, ${row.user === null ? '' : `user ${quoteClientId(row.user)}, `}${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
+  `${quoteClientId(row.clientId)}  ${row.protocol === undefined ? '' : `${jmsProtocolText(row.protocol, row.address !== null)}, `}${usageText(row)}, ${row.user === null ? '' : `user ${quoteClientId(row.user)}, `}${pluralText(row.subscriptions, 'subscription')}, ${pluralText(row.queuedMessages, 'queued message')}${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}${flowsOf(
+    row,
+  )
+    .map(([name, text]) => `, ${name} (${text})`)
+    .join('')}`;
+
+/** Leaves out a direction without messages. */
+const flowsOf = ({ traffic }: Row): (readonly [string, string])[] =>
+  Object.entries(traffic ?? {}).flatMap(([name, flow]) =>
+    flow.messages === 0 ? [] : [[name, flowText(flow)] as const],
+  );
 
 const linesOf = (row: Row): string[] => [
   `client         ${quoteClientId(row.clientId)}`,
@@ -213,11 +234,13 @@ const linesOf = (row: Row): string[] => [
   `expires        ${expiryText(row)}`,
   `subscriptions  ${row.subscriptions}`,
   `queued         ${pluralText(row.queuedMessages, 'message')}, ${bytesText(row.queuedBytes)}`,
+  ...flowsOf(row).map(([name, text]) => `${name.padEnd(15)}${text}`),
   ...(row.powerCut === undefined ? [] : [`power cut      ${row.powerCut.text}`]),
 ];
 
-function detailLines({ connection, left, filters, amqp, flow }: Details): string[] {
+function detailLines({ connection, left, filters, amqp, flow, sentTo = [] }: Details): string[] {
   const lines = filters.map(({ filter, qos }) => `filter         ${quoteClientId(filter)}, QoS ${qos}`);
+  for (const sent of sentTo) lines.push(`sent to        ${quoteClientId(sent.topic)}: ${flowText(sent)}`);
   if (flow !== undefined) lines.push(...flowLines(flow));
   if (amqp !== undefined) lines.push(...amqpLines(amqp));
   if (left !== null) lines.unshift(`disconnected   ${disconnectText(left)}`);

@@ -46,6 +46,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   pub: 'plant/hall1/state running --retain',
   sub: '"plant/#" --verbose',
   'clients list': '--search press',
+  'clients top': '--topic "plant/#"',
   'clients show': 'press-7',
   'clients end': 'press-7',
   'clients unsubscribe': 'billing invoices',

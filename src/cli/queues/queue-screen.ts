@@ -2,12 +2,10 @@
 import { bytesText, countText, countWithNoun, durationText, PROTOCOLS } from '../../base/index.ts';
 import { queueRemarks, rateText, STALL_LABELS, stallText } from '../../core/verdict/index.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
+import { tableLines } from '../terminal/table.ts';
 import type { QueueRow, QueuesPage } from './queue-requests.ts';
 
 type Clients = NonNullable<QueuesPage['clients']>;
-
-/** A longer name does not widen the column for the others. */
-const NAME_WIDTH_MAX = 40;
 
 /** A standby does not have every number. */
 const known = (value: number | undefined, text = countText): string =>
@@ -41,14 +39,9 @@ export function queueTable(rows: readonly QueueRow[], now: number, isServing = t
       ],
     })),
   ];
-  const widths: number[] = [];
-  for (const { cells } of lines)
-    for (const [n, { length }] of cells.entries())
-      if (length <= NAME_WIDTH_MAX) widths[n] = Math.max(widths[n] ?? 0, length);
-  return lines.map(({ cells, notes }) => {
-    const padded = cells.map((cell, n) => cell[n === 0 ? 'padEnd' : 'padStart'](widths[n] ?? 0));
-    return [...padded, stripUnprintable(notes.join('; '))].join('  ').trimEnd();
-  });
+  return tableLines(lines.map(({ cells }) => cells)).map((line, n) =>
+    `${line}  ${stripUnprintable(lines[n]?.notes.join('; ') ?? '')}`.trimEnd(),
+  );
 }
 
 /** Empty on a standby. */

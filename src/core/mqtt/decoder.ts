@@ -126,6 +126,11 @@ abstract class PacketFramer<P> {
 export class Decoder extends PacketFramer<Packet> {
   #isV31 = false;
 
+  /** True after a CONNECT of MQTT 3.1, whose level counts as that of 3.1.1. */
+  get isV31(): boolean {
+    return this.#isV31;
+  }
+
   constructor(packetSizeMax: number) {
     // Before the CONNECT, only the start of a packet is read, which is the same in both versions.
     super(packetSizeMax, LEVEL.v311);

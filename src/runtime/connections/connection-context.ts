@@ -17,6 +17,7 @@ import type { ConnectionOptions } from './options.ts';
 import type { PairClock } from './pair-clock.ts';
 import type { ProducerPacer } from './producer-pacer.ts';
 import type { SpaceGate } from './space-gate.ts';
+import type { TrafficTable } from './traffic/traffic-table.ts';
 
 export interface ConnectionContext {
   readonly broker: Broker;
@@ -30,6 +31,7 @@ export interface ConnectionContext {
   readonly log: Log;
   readonly options: ConnectionOptions;
   readonly traffic: TrafficCounters;
+  readonly trafficTable: TrafficTable;
   /**
    * Size of what clients sent before they left and is still to be processed, for all connections together.
    */

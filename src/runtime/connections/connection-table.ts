@@ -2,8 +2,7 @@
 import type { Session } from '../../core/broker/index.ts';
 import type { Connection } from './connection.ts';
 import { DisconnectHistory, type LastDisconnect } from './disconnect-history.ts';
-
-type Layer = 'mqtt' | 'jms';
+import type { Layer } from './traffic/client-traffic.ts';
 
 export class ConnectionTable {
   readonly all = new Set<Connection>();

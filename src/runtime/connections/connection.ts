@@ -5,7 +5,7 @@ import type { ClientIdentity } from '../access/index.ts';
 import type { OutputAccount } from './delivery/output-account.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 import type { ClientLogin } from './login.ts';
-import type { SentAddresses } from './sent-addresses.ts';
+import type { ClientTraffic } from './traffic/client-traffic.ts';
 
 /** What a client and its protocol have agreed on. `keepAliveSeconds`: 0 for none. */
 export type ConnectionInfo = Readonly<{ protocol: string; keepAliveSeconds: number }>;
@@ -13,7 +13,8 @@ export type ConnectionInfo = Readonly<{ protocol: string; keepAliveSeconds: numb
 export interface Connection {
   /** The identity of the client. */
   readonly login: ClientLogin;
-  readonly sentAddresses: SentAddresses;
+  /** Counts the messages from and to its client. */
+  readonly traffic: ClientTraffic;
   readonly isOpen: boolean;
   readonly transport: Transport;
   /** The listener that accepted the connection. */

@@ -51,6 +51,7 @@ import { SpaceGate } from './space-gate.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
+import { TrafficTable } from './traffic/traffic-table.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import type { ConnectionsStats } from './connections-stats.ts';
 
@@ -107,6 +108,7 @@ export class Connections {
   readonly spaceGate: SpaceGate;
   readonly #throttled = new Set<() => void>();
   readonly #traffic = new TrafficCounters();
+  readonly trafficTable = new TrafficTable(this.#traffic);
   readonly #unprocessed = { bytes: 0 };
   readonly #readQueue: WorkQueue<() => void>;
   readonly #delivery: DeliveryLoop;
@@ -305,6 +307,7 @@ export class Connections {
     for (const connection of [...this.#table.all]) connection.close(reason);
     for (const { context } of this.#protocols.values()) context.clients.clear();
     this.#table.clear();
+    this.trafficTable.clear();
     this.#forEachPlugin((plugin) => plugin.end?.());
     // Plugins can have consumers too.
     this.#deps.broker.groupDispatch.reset();
@@ -516,6 +519,7 @@ export class Connections {
       log,
       options,
       traffic: this.#traffic,
+      trafficTable: this.trafficTable,
       unprocessed: this.#unprocessed,
       readQueue: this.#readQueue,
       pacer: this.#pacer,
@@ -591,6 +595,7 @@ export class Connections {
   ): void {
     const { session } = connection;
     turnsOf(this.#deps.clock).count(CLOSE_STEPS);
+    this.trafficTable.disconnected(connection.traffic, this.#pairClock.now());
     this.#table.remove(
       connection,
       this.#isServing

@@ -9,7 +9,7 @@ import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
 import type { Connection, ConnectionInfo } from './connection.ts';
 import type { ProtocolHandler, Protocol } from './protocol-handler.ts';
-import { SentAddresses } from './sent-addresses.ts';
+import type { ClientTraffic } from './traffic/client-traffic.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 import { LARGE_BYTES } from './delivery/delivery-budget.ts';
 import { OutputAccount } from './delivery/output-account.ts';
@@ -39,7 +39,7 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 
 export class StreamConnection implements Connection {
   readonly login: ClientLogin;
-  readonly sentAddresses = new SentAddresses();
+  traffic: ClientTraffic;
   readonly listener: Connection['listener'];
   readonly output: OutputAccount;
   onWrite: Connection['onWrite'] = null;
@@ -80,6 +80,7 @@ export class StreamConnection implements Connection {
     this.#stream = stream;
     this.listener = listener;
     this.#context = context;
+    this.traffic = context.trafficTable.unnamed;
     this.login = new ClientLogin({
       clientAdmission,
       origin: {
@@ -263,12 +264,18 @@ export class StreamConnection implements Connection {
   attach(session: Session, info: ConnectionInfo): void {
     this.#session = session;
     this.#info = { since: this.#context.pairClock.now(), ...info };
+    this.traffic = this.#context.trafficTable.connected(
+      'mqtt',
+      session.clientId,
+      this.identity?.user ?? null,
+    );
     this.#context.attached(session, this);
   }
 
   identify(clientId: string, info: ConnectionInfo): void {
     this.#clientId = clientId;
     this.#info = { since: this.#context.pairClock.now(), ...info };
+    this.traffic = this.#context.trafficTable.connected('jms', clientId, this.identity?.user ?? null);
     this.#context.identified(this);
   }
 

@@ -3,7 +3,15 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
-import { pluralText, turnsOf, countWithNoun, JMS_PROTOCOLS } from '../../base/index.ts';
+import {
+  addToTopN,
+  isBusier,
+  isTrafficSort,
+  pluralText,
+  turnsOf,
+  countWithNoun,
+  JMS_PROTOCOLS,
+} from '../../base/index.ts';
 import {
   AdminError,
   adminErrors,
@@ -16,11 +24,15 @@ import { hasLossMark, LOSS_MARK, type DeclaredQueueView, type Session } from '..
 import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
-import { searchClients, CLIENT_SORTS } from '../clients/client-search.ts';
+import { searchClients, isClientSort } from '../clients/client-search.ts';
 import { DeletedMessages } from '../clients/deleted-messages.ts';
 import {
   connectionOf,
   countAwayAmqpClients,
+  countedClients,
+  countersOf,
+  findMqttClient,
+  trafficOf,
   durableClients,
   findAmqpClient,
   withAmqpClients,
@@ -36,6 +48,7 @@ import { sessionFlowSchema } from './queue-flow-schema.ts';
 import { amqpDetails, amqpDetailsOf } from './amqp-details.ts';
 import { powerCutWait, waitSummary } from './client-waits.ts';
 import { endpoint, refusedResult } from './admin-endpoint.ts';
+import { flowSchema, TRAFFIC_SORTS_TEXT, trafficSchema } from './traffic-schema.ts';
 import { refuseIfPrepared } from './transactions.ts';
 
 /** Maximum number of sessions in one answer, and of filters for one session. */
@@ -44,6 +57,7 @@ const CLIENTS_MAX = 100;
 const [SCAN_BATCH, END_BATCH] = [100, 200] as const;
 /** Limits the names in one answer, because each client ID or filter can have 64 KiB. */
 const NAMES_BYTES_MAX = 256 * 1024;
+const TOPICS_MAX = 10;
 const CLIENT_SHOWN_MAX = 200;
 /** Cuts a long name, which would push other events out of the log. */
 const truncateId = (clientId: string): string => clientId.slice(0, CLIENT_SHOWN_MAX);
@@ -72,6 +86,7 @@ export const clientRow = z.object({
   queuedMessages: z.number(),
   queuedBytes: z.number(),
   isDurable: z.boolean().describe('The session outlives its connection.'),
+  traffic: trafficSchema.optional(),
   powerCut: powerCutWait
     .optional()
     .describe(
@@ -100,6 +115,9 @@ const details = z.object({
     .describe(
       'When and why the client last disconnected. The active server remembers this for the last 10,000 clients.',
     ),
+  sentTo: listOf(z.object({ topic: z.string(), ...flowSchema.shape }))
+    .optional()
+    .describe(`The ${TOPICS_MAX} topics and queues to which it sends most, as MQTT clients write them.`),
   flow: sessionFlowSchema.optional().describe('How the queue of an MQTT session is moving.'),
   amqp: amqpDetails
     .optional()
@@ -117,7 +135,9 @@ export const clientsEndpoint = endpoint({
     protocol:
       '`amqp`: with `clientId`, the AMQP, OpenWire or STOMP client even if an MQTT client has the same ID',
     search: 'only clients with this text in their client ID, user or address; ignores case',
-    sort: '`longest`: most queued messages first. `away`: longest disconnected first. `name`: by client ID; default with `search` or `all`. Otherwise, the oldest session comes first',
+    sort: `\`longest\`: most queued messages first. \`away\`: longest disconnected first. \`name\`: by client ID; default with \`search\` or \`all\`. Otherwise, the oldest session comes first. These list all connected clients, and the last 10,000 that have left: ${TRAFFIC_SORTS_TEXT}`,
+    topic:
+      'only clients that have sent to this topic or MQTT filter. `traffic.in` then has only those messages, and `sort` is `in` by default',
     all: '`yes`: include clients whose sessions end with their connections',
     slowFailover: '`yes`: only connected clients that would notice a power cut late',
   },
@@ -146,8 +166,10 @@ export const clientsEndpoint = endpoint({
     const [search, all] = [query.get('search') ?? '', query.get('all') === 'yes'];
     const slowFailover = query.get('slowFailover');
     const isSlowOnly = slowFailover === 'yes';
-    const sortName = query.get('sort') ?? (search === '' && !all && !isSlowOnly ? null : 'name');
-    const sort = CLIENT_SORTS.find((each) => each === sortName) ?? null;
+    const topic = query.get('topic');
+    const usualSort = topic !== null ? 'in' : search === '' && !all && !isSlowOnly ? null : 'name';
+    const sortName = query.get('sort') ?? usualSort;
+    const sort = isClientSort(sortName) ? sortName : null;
     const cursor = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
     const protocol = query.get('protocol');
     const isFlag =
@@ -165,6 +187,7 @@ export const clientsEndpoint = endpoint({
       const wait = waitOf(session);
       return {
         ...clientRowOf(server, session),
+        ...(common.isServing && { traffic: trafficOf(server, session, topic) }),
         ...(wait && { powerCut: { ...wait, text: waitText(wait) + caveat } }),
       };
     };
@@ -172,7 +195,13 @@ export const clientsEndpoint = endpoint({
     if (clientId !== null) {
       const found = findClient(server, { clientId, protocol: protocol === null ? undefined : 'amqp' }, !all);
       const clients = found === null ? [] : [row(found)];
-      return { ...common, clients, next: null, details: detailsOf(server, clientId, found) };
+      const sentTo = found === null ? {} : { sentTo: busiestTopicsOf(server, found) };
+      return {
+        ...common,
+        clients,
+        next: null,
+        details: { ...detailsOf(server, clientId, found), ...sentTo },
+      };
     }
     if (sort === null)
       return { ...common, ...(await pageOf(row, unusedSessions(server, unusedForMs, after))) };
@@ -181,12 +210,16 @@ export const clientsEndpoint = endpoint({
     const { found, ...more } = await searchClients(server, {
       sessions: isSlowOnly
         ? withAmqpClients(server, connections.connectedSessions(), 'connected')
-        : all
-          ? withAmqpClients(server, connections.sessions(), 'either')
-          : withAmqpClients(server, broker.sessions(), 'durable'),
+        : isTrafficSort(sort)
+          ? countedClients(server)
+          : all
+            ? withAmqpClients(server, connections.sessions(), 'either')
+            : withAmqpClients(server, broker.sessions(), 'durable'),
       isWanted: (session) =>
-        isUnused(server, session, unusedForMs) && (!isSlowOnly || waitOf(session)?.isSlow === true),
-      ...{ search, sort, after },
+        isUnused(server, session, unusedForMs) &&
+        (!isSlowOnly || waitOf(session)?.isSlow === true) &&
+        (topic === null || trafficOf(server, session, topic).in.messages > 0),
+      ...{ search, sort, topic, after },
       // One more than fits on a page, to find out whether there is another page.
       countMax: CLIENTS_MAX + 1,
     });
@@ -200,9 +233,8 @@ function findClient(
   { clientId, protocol }: NamedClient,
   isDurableOnly: boolean,
 ): Session | ListedAmqpClient | null {
-  const mqtt =
-    server.broker.sessionOf(clientId) ?? server.connections.connectionOf(clientId)?.session ?? null;
-  const found = (protocol === undefined ? mqtt : null) ?? findAmqpClient(server, clientId);
+  const found =
+    (protocol === undefined ? findMqttClient(server, clientId) : null) ?? findAmqpClient(server, clientId);
   return isDurableOnly && found?.isDurable === false ? null : found;
 }
 
@@ -248,6 +280,14 @@ function detailsOf(
     left,
     ...(session && { flow: sessionFlowOf(session, connections.knownPairTime() ?? server.clock.wall()) }),
   };
+}
+
+function busiestTopicsOf(server: Server, client: ListedClient): z.infer<typeof details>['sentTo'] {
+  const busiest: (z.infer<typeof flowSchema> & { topic: string })[] = [];
+  const now = server.connections.now();
+  for (const sent of countersOf(server, client)?.addresses.all() ?? [])
+    addToTopN(busiest, { topic: sent.address, ...sent.read(now) }, isBusier, TOPICS_MAX);
+  return busiest;
 }
 
 const namedClient = z.object({

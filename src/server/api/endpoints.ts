@@ -53,6 +53,7 @@ import {
   storeRemoveOutdatedEndpoint,
 } from './store.ts';
 import { storeUpgradeEndpoint } from './upgrade.ts';
+import { userTrafficEndpoint } from './user-traffic.ts';
 import { watchesEndpoint } from './watches.ts';
 import { caKeyEndpoint, replaceEndpoint } from './replace.ts';
 import { reloadEndpoint } from './reload.ts';
@@ -88,6 +89,7 @@ export const endpoints = {
   'GET /history': historyEndpoint,
   'GET /trends': trendsEndpoint,
   'GET /clients': clientsEndpoint,
+  'GET /user-traffic': userTrafficEndpoint,
   'GET /client-waits': clientWaitsEndpoint,
   'GET /queues': longestQueuesEndpoint,
   'GET /declared-queues': declaredQueuesEndpoint,

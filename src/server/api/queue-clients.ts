@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { listOf, timestamp } from '../../admin/index.ts';
 import { addToTopN, PROTOCOL_NAMES, type SlicedWork } from '../../base/index.ts';
 import { topicMatches, type Queue } from '../../core/broker/index.ts';
-import type { Connection } from '../../runtime/connections/index.ts';
+import type { ClientTraffic, Connection } from '../../runtime/connections/index.ts';
 import type { ServerContext } from '../context.ts';
 import { consumerViewOf } from '../queues/queue-flow.ts';
 
@@ -76,7 +76,7 @@ function* consumersOf(
 }
 
 function* producersOf(
-  { connections, amqp }: Server,
+  { connections, amqp, queueMeter }: Server,
   { names, declared }: Queue,
 ): SlicedWork<Pick<Clients, 'producers' | 'producerCount'>> {
   const filters = [names.filter, ...(declared?.settings.filters ?? [])];
@@ -95,8 +95,12 @@ function* producersOf(
       .map(({ clientId, since }) => [clientId, since]),
   );
   let producerCount = 0;
+  /** Of the connections that share a client ID, the first shows what they have sent. */
+  const counted = new Set<ClientTraffic>();
   for (const connection of connections.connected()) {
-    const all = [...connection.sentAddresses.all()];
+    const { traffic } = connection;
+    const all = counted.has(traffic) ? [] : [...traffic.addresses.all()];
+    if (traffic.connections > 1) counted.add(traffic);
     const own = all.filter(({ address }) => isOwn(address));
     const waitingSince = waiting.get(connection.clientId ?? '');
     yield 1 + all.length * filters.length;
@@ -106,8 +110,8 @@ function* producersOf(
       protocol: connection.listener.protocol,
       user: connection.identity?.user ?? null,
       address: connection.remote,
-      sent: own.reduce((sum, { count }) => sum + count, 0),
-      lastSentAt: own.length === 0 ? null : Math.max(...own.map(({ at }) => at)),
+      sent: own.reduce((sum, sent) => sum + sent.read(queueMeter.now()).messages, 0),
+      lastSentAt: own.length === 0 ? null : own.reduce((last, { lastAt }) => Math.max(last, lastAt), 0),
       ...(waitingSince !== undefined && { waitingSince }),
     } as const;
     producerCount += 1;

@@ -2,9 +2,17 @@
  * Finds clients by a part of their ID, user or address, and sorts them. There may be a million: a search works for a
  * few milliseconds in each turn of the event loop, and stops early if it takes too long.
  */
-import { addToTopN, turnsOf, type Clock, type SlicedWork } from '../../base/index.ts';
+import {
+  addToTopN,
+  isTrafficSort,
+  trafficValue,
+  turnsOf,
+  type Clock,
+  type SlicedWork,
+  type TrafficSort,
+} from '../../base/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
-import { connectionOf, type ListedClient } from './listed-clients.ts';
+import { connectionOf, trafficOf, type ListedClient } from './listed-clients.ts';
 
 /**
  * Maximum number of turns for one search: 100 ms of work together. Counting turns, not their time,
@@ -21,8 +29,9 @@ const RANKS = {
   name: () => 0,
 } as const;
 
-export type ClientSort = keyof typeof RANKS;
-export const CLIENT_SORTS = Object.keys(RANKS) as readonly ClientSort[]; // These are the keys of RANKS.
+export type ClientSort = keyof typeof RANKS | TrafficSort;
+export const isClientSort = (name: string | null): name is ClientSort =>
+  isTrafficSort(name) || (name !== null && Object.hasOwn(RANKS, name));
 
 type SortKey = Readonly<{ rank: number; clientId: string }>;
 
@@ -32,6 +41,8 @@ export type ClientSearch = Readonly<{
   /** Empty to find all clients. */
   search: string;
   sort: ClientSort;
+  /** See `trafficOf`. */
+  topic: string | null;
   /** The cursor of a client. Only clients after it are returned. */
   after: string | null;
   countMax: number;
@@ -53,7 +64,7 @@ export const searchClients = (deps: SearchDeps, search: ClientSearch): Promise<F
 
 function* searching(
   { connections, clock }: SearchDeps,
-  { sessions, isWanted, search, sort, after, countMax }: ClientSearch,
+  { sessions, isWanted, search, sort, topic, after, countMax }: ClientSearch,
 ): SlicedWork<FoundClients> {
   const needle = search.toLowerCase();
   const last = after === null ? null : parseCursor(after);
@@ -64,6 +75,13 @@ function* searching(
     const texts = [clientId, user ?? connection?.identity?.user, connection?.remote];
     return texts.some((text) => text?.toLowerCase().includes(needle) === true);
   };
+  // A cursor has a whole number.
+  const rankOf = isTrafficSort(sort)
+    ? (session: ListedClient) =>
+        -Math.round(100 * trafficValue(trafficOf({ connections }, session, topic), sort))
+    : RANKS[sort];
+  // The busiest client may be the last one. Only connected clients and 10,000 others have traffic.
+  const slicesMax = isTrafficSort(sort) ? Infinity : SLICES_MAX;
   const first: (SortKey & Readonly<{ session: ListedClient }>)[] = [];
   const turns = turnsOf(clock);
   let [scanned, matches, slices] = [0, 0, 1];
@@ -73,14 +91,14 @@ function* searching(
     if (scanned % PAUSE_EACH === 0) {
       const { renewals } = turns;
       yield PAUSE_STEPS;
-      isPartial = turns.renewals !== renewals && (slices += 1) > SLICES_MAX;
+      isPartial = turns.renewals !== renewals && (slices += 1) > slicesMax;
       if (isPartial) break;
     }
     if (!isWanted(session) || !isMatch(session)) continue;
     matches += 1;
     // An MQTT client may have the same ID.
     const clientId = session.amqp === undefined ? session.clientId : `${session.clientId} (AMQP)`;
-    const sortKey = { rank: RANKS[sort](session), clientId, session };
+    const sortKey = { rank: rankOf(session), clientId, session };
     if (last === null || isBefore(last, sortKey)) addToTopN(first, sortKey, isBefore, countMax);
   }
   const found = first.map(({ session, rank, clientId }) => ({ session, cursor: `${rank}.${clientId}` }));

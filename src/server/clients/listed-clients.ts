@@ -2,8 +2,15 @@
  * The clients that operators can list: MQTT sessions, and AMQP clients in the same form. An AMQP client consists of all
  * connections and durable subscriptions with one client ID.
  */
-import { NEVER_EXPIRES, type DeclaredQueueView, type OpId, type Session } from '../../core/broker/index.ts';
-import type { JmsClient, Connection } from '../../runtime/connections/index.ts';
+import { addFlows, NO_FLOW, type Traffic } from '../../base/index.ts';
+import {
+  NEVER_EXPIRES,
+  topicMatches,
+  type DeclaredQueueView,
+  type OpId,
+  type Session,
+} from '../../core/broker/index.ts';
+import type { ClientTraffic, JmsClient, Connection } from '../../runtime/connections/index.ts';
 import { subscriberOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
@@ -33,6 +40,52 @@ export const connectionOf = (
   client.amqp === undefined
     ? connections.connectionOf(client.clientId)
     : (client.amqp.clients[0]?.connection ?? null);
+
+/** Returns null if the client has not been connected lately. */
+export const countersOf = (
+  { connections }: Pick<ListingDeps, 'connections'>,
+  { clientId, amqp }: Pick<ListedClient, 'clientId' | 'amqp'>,
+): ClientTraffic | null => connections.trafficTable.of(amqp === undefined ? 'mqtt' : 'jms', clientId);
+
+/** With `filter`, `in` has only the messages whose topics match it. */
+export function trafficOf(
+  server: Pick<ListingDeps, 'connections'>,
+  client: ListedClient,
+  filter: string | null = null,
+): Traffic {
+  const [counters, now] = [countersOf(server, client), server.connections.now()];
+  if (counters === null) return { in: NO_FLOW, out: NO_FLOW };
+  if (filter === null) return counters.read(now);
+  let sum = NO_FLOW;
+  for (const sent of counters.addresses.all())
+    if (topicMatches(filter, sent.address)) sum = addFlows(sum, sent.read(now));
+  return { in: sum, out: counters.read(now).out };
+}
+
+/** Returns null if it has neither a connection nor a durable session. */
+export const findMqttClient = ({ broker, connections }: ListingDeps, clientId: string): Session | null =>
+  broker.sessionOf(clientId) ?? connections.connectionOf(clientId)?.session ?? null;
+
+/** Returns the clients whose traffic is known: those that are connected, and the last ones that have left. */
+export function* countedClients(server: ListingDeps): Iterable<ListedClient> {
+  const { trafficTable } = server.connections;
+  for (const counters of trafficTable.clients()) {
+    const { layer, clientId, user } = counters;
+    yield (
+      (layer === 'mqtt' ? findMqttClient : findAmqpClient)(server, clientId) ?? {
+        clientId,
+        user: user.name,
+        detachedAt: trafficTable.leftAt(counters),
+        expiresAt: null,
+        isDurable: false,
+        opId: null,
+        queue: { length: 0, bytes: 0 },
+        subscriptions: { size: 0 },
+        ...(layer === 'jms' && { amqp: { clients: [], durables: [] } }),
+      }
+    );
+  }
+}
 
 /** Returns null if it has neither a connection nor a durable subscription. */
 export function findAmqpClient(server: ListingDeps, clientId: string): ListedAmqpClient | null {

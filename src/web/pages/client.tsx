@@ -19,6 +19,7 @@ import { whyForbidden } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { awayText, countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
 import { DurablesCard, LinksCard, shownOf } from './amqp-client.tsx';
+import { SentToCard, trafficFacts } from './client-traffic.tsx';
 import { MessagesCard, useBrowsing } from './messages/index.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'>;
@@ -36,7 +37,7 @@ export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'proto
   const messages = useBrowsing({ source: 'session', name: clientId });
   const [row = null] = data?.clients ?? [];
   const details = data?.details ?? null;
-  const amqp = details?.amqp;
+  const { amqp, sentTo = [] } = details ?? {};
   const openDialog = (command: 'disconnect' | 'end') => (): void => {
     if (row !== null) dialog.value = { command, row };
   };
@@ -60,7 +61,14 @@ export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'proto
       </PageTitle>
       <TwoColumns>
         <Card title="Client" aside={<a href="#clients">all clients</a>} isStale={isStale}>
-          <FactList rows={[...connectionFacts(details), ...sessionFacts(row), ...flowFacts(details?.flow)]} />
+          <FactList
+            rows={[
+              ...connectionFacts(details),
+              ...sessionFacts(row),
+              ...trafficFacts(row?.traffic),
+              ...flowFacts(details?.flow),
+            ]}
+          />
         </Card>
         {amqp === undefined ? (
           <Card
@@ -78,6 +86,7 @@ export function ClientPage({ clientId, protocol }: Pick<Row, 'clientId' | 'proto
           <LinksCard amqp={amqp} isStale={isStale} />
         )}
       </TwoColumns>
+      {sentTo.length === 0 ? null : <SentToCard sentTo={sentTo} isStale={isStale} />}
       {amqp === undefined ? null : <DurablesCard amqp={amqp} isStale={isStale} />}
       {row === null || amqp !== undefined ? null : (
         <MessagesCard title="Messages" browsing={messages} count={row.queuedMessages} />

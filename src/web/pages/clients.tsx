@@ -2,7 +2,7 @@
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { jmsProtocolText } from '../../base/index.ts';
+import { isTrafficSort, jmsProtocolText } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
 import { DeviceAddressesCard } from '../device-addresses.tsx';
@@ -21,13 +21,19 @@ import { route } from '../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
 import { awayText, countText, shortText } from '../format.ts';
 import { AMQP, clientAddress, openItem } from '../item-link.tsx';
+import { BusiestUsersCard, TRAFFIC_COLUMNS, TRAFFIC_ORDERS } from './client-traffic.tsx';
 import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'> & Readonly<{ from: number; isSlowOnly: boolean }>;
 type Row = ClientsResponse['clients'][number];
 
-const SORT_ORDERS = { longest: 'longest queue first', away: 'longest away first', name: 'by name' } as const;
+const SORT_ORDERS = {
+  longest: 'longest queue first',
+  away: 'longest away first',
+  name: 'by name',
+  ...TRAFFIC_ORDERS,
+} as const;
 /** By their routes. */
 const FILTERS = { clients: 'all clients', [SLOW_CLIENTS]: 'slow after a power cut' } as const;
 
@@ -93,17 +99,10 @@ function List(): JSX.Element {
           choices={FILTERS}
           set={(filter) => (location.hash = filter)}
         />
-        <Select
-          name="Order"
-          value={sort.value}
-          choices={SORT_ORDERS}
-          set={(sortOrder) => {
-            sort.value = sortOrder;
-            page.value = FIRST;
-          }}
-        />
+        <Select name="Order" value={sort.value} choices={SORT_ORDERS} set={sortBy} />
       </PageTitle>
       <ClientWaitsCard />
+      <BusiestUsersCard sort={isTrafficSort(sort.value) ? sort.value : 'in'} search={search.value} />
       {data === null ? null : <ClientTable key={requestKey} data={data} isStale={isStale} />}
       <DeviceAddressesCard />
     </>
@@ -126,7 +125,8 @@ export function ClientTable({
   const shown = isComplete
     ? countText(clients.length)
     : `${countText(from + 1)} to ${countText(from + clients.length)}`;
-  const all = isComplete ? counts.connected + counts.away : matches;
+  // The busiest include clients that have left without a session.
+  const all = isComplete ? Math.max(counts.connected + counts.away, clients.length) : matches;
   const title = all === undefined ? shown : `${shown} of ${countText(all)}`;
   return (
     <Card
@@ -162,6 +162,19 @@ export function ClientTable({
   );
 }
 
+function sortBy(order: typeof sort.value): void {
+  sort.value = order;
+  page.value = FIRST;
+}
+
+function SortButton({ name, order }: Readonly<{ name: string; order: typeof sort.value }>): JSX.Element {
+  return (
+    <button type="button" class="sort" aria-pressed={sort.value === order} onClick={() => sortBy(order)}>
+      {name}
+    </button>
+  );
+}
+
 function showPage(next: typeof page.value): void {
   page.value = next;
   scrollTo(0, 0);
@@ -176,6 +189,10 @@ const COLUMNS: readonly TableColumn<Shown>[] = [
   },
   { name: 'connection', cell: (row) => <Connected row={row} /> },
   { name: 'after a power cut', kind: 'named', cell: ({ powerCut }) => powerCut?.text },
+  ...TRAFFIC_COLUMNS.map((column, n) => ({
+    ...column,
+    heading: <SortButton name={column.name} order={n === 0 ? 'in' : 'out'} />,
+  })),
   { name: 'subscriptions', kind: 'n', cell: ({ subscriptions }) => countText(subscriptions) },
   { name: 'queued', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];

@@ -207,7 +207,7 @@ test('one client tells its filters, how it is connected, and why it left last', 
   expect(details?.filters).toHaveLength(100);
   expect(details?.filters[0]).toEqual({ filter: 't', qos: 1 });
   expect(details).toMatchObject({
-    connection: { protocol: 'MQTT 3', keepAliveSeconds: 60 },
+    connection: { protocol: 'MQTT 3.1.1', keepAliveSeconds: 60 },
     left: { why: 'the client disconnected' },
   });
   operator.server.connected('local').dropConnection();

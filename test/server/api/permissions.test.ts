@@ -31,7 +31,7 @@ const TABLE: Row[] = [
     'GET',
     LOOK,
     `/status /pair /problems /watch /metrics /events /history /trends
-    /clients /client-waits /queues /access /services /forwards /triggers
+    /clients /user-traffic /client-waits /queues /access /services /forwards /triggers
     /repositories /store /salvage /operators /profile /certificate /transactions`,
   ),
   ...each('GET', 'decide', '/topics /store-cut'),

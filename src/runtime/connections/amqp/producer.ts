@@ -187,15 +187,14 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
   }
 
   message(delivery: IncomingDelivery): void {
-    const { traffic, pairClock } = this.#host.context;
-    traffic.messagesIn += 1;
-    traffic.payloadIn += delivery.payload.length;
+    const now = this.#host.context.pairClock.now();
+    this.#host.connection.traffic.received(delivery.payload.length, now);
     if (this.#forwarded !== null)
-      return this.#forwarded.receive(delivery, () => this.#submissionOf(delivery, pairClock.now()));
+      return this.#forwarded.receive(delivery, () => this.#submissionOf(delivery, now));
     // The client does not wait for the blocked message, or has given up.
     this.#rejectBlocked();
     this.#lastId = delivery.id;
-    this.#receive(delivery, pairClock.now());
+    this.#receive(delivery, now);
   }
 
   closing(): void {

@@ -163,8 +163,7 @@ export abstract class JmsConsumer implements Link {
   deliver(): void {
     const { member, client } = this;
     if (member === null) return;
-    const { pairClock, traffic } = client.context;
-    const now = pairClock.now();
+    const now = client.context.pairClock.now();
     while (this.#usableCredit() > 0) {
       if (!client.quota.allowsMore()) {
         client.schedule(this);
@@ -173,8 +172,7 @@ export abstract class JmsConsumer implements Link {
       const next = member.take();
       if (next === null) break;
       client.delivered += 1;
-      traffic.messagesOut += 1;
-      traffic.payloadOut += next.message.payload.length;
+      client.connection.traffic.delivered(next.message.payload.length, now);
       client.quota.sent(next.message.bytes);
       this.send(next, now);
       if (next.unacked !== null) this.#memory.lent();

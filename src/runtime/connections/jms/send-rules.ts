@@ -111,7 +111,7 @@ export class SendRules {
       const why = context.whyNoMemory({ type: 'submit', sender, at: sentAt, content, duplicateId });
       if (why !== null) return overLimit(`its _AMQ_DUPL_ID can't be remembered, because ${why}`);
     }
-    if (content.arrivedAt !== undefined) connection.sentAddresses.count(address, sentAt);
+    connection.traffic.addresses.count(address, content.arrivedAt !== undefined, sections.length, sentAt);
     return { content, duplicateId };
   }
 

@@ -271,11 +271,9 @@ export class Deliverer {
 
   #send(delivery: Delivery, sent: Parameters<DeliveryEncoder['publish']>[1], now: number): void {
     const { context, encoder, connection } = this.#deps;
-    const { traffic } = context;
-    traffic.packetsOut += 1;
+    context.traffic.packetsOut += 1;
     this.delivered += 1;
-    traffic.messagesOut += 1;
-    traffic.payloadOut += delivery.message.payload.length;
+    connection.traffic.delivered(delivery.message.payload.length, now);
     this.#quota.sent(delivery.message.bytes);
     if (this.session.groupDeliveries !== null) this.#memory.lent();
     for (const piece of encoder.publish(delivery, sent, now)) connection.write(piece);

@@ -77,6 +77,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   /** The client was told that it has no session, because the rules had removed a subscription. */
   #mustSubscribe = false;
   #publishedAt = -Infinity;
+  /** Pair time (ms) of the last packet. */
+  #readAt = 0;
 
   constructor(
     connection: Connection,
@@ -245,7 +247,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     if (packet === null) return null;
     this.#context.traffic.packetsIn += 1;
     if (this.#mustSubscribe && packet.type === 'subscribe') this.#removeLossMark();
-    return this.#protocol.step(packet, this.#context.pairClock.now());
+    this.#readAt = this.#context.pairClock.now();
+    return this.#protocol.step(packet, this.#readAt);
   }
 
   /** Only a SUBSCRIBE shows that the CONNACK has arrived. */
@@ -428,9 +431,9 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   }
 
   #countIn({ address, payload, arrivedAt }: MessageContent): void {
-    if (arrivedAt !== undefined) this.#connection.sentAddresses.count(address, arrivedAt);
-    this.#context.traffic.messagesIn += 1;
-    this.#context.traffic.payloadIn += payload.length;
+    const { traffic } = this.#connection;
+    traffic.received(payload.length, this.#readAt);
+    traffic.addresses.count(address, arrivedAt !== undefined, payload.length, this.#readAt);
   }
 
   /**
@@ -522,7 +525,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       settings,
     });
     this.#connection.attach(session, {
-      protocol: settings.level === 5 ? 'MQTT 5' : 'MQTT 3',
+      protocol: settings.level === 5 ? 'MQTT 5' : this.#decoder.isV31 ? 'MQTT 3.1' : 'MQTT 3.1.1',
       keepAliveSeconds: settings.keepAliveTimeoutMs / 1500,
     });
     this.#reply(connack);

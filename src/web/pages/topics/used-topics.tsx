@@ -1,4 +1,4 @@
-/** The topics that are in use, with their subscribers and producers. */
+/** The topics that are in use, with their subscribers, producers and busiest senders. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { countWithNoun, PROTOCOLS } from '../../../base/index.ts';
@@ -9,6 +9,7 @@ import { clientAddress, itemAddress } from '../../item-link.tsx';
 import type { ResponseTo } from '../../responses.ts';
 import { activeServer } from '../../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../../use-polling.ts';
+import { ratesText } from '../client-traffic.tsx';
 import { topicLink } from './retained-level.ts';
 
 type Topic = ResponseTo<'GET /topics'>['topics'][number];
@@ -20,13 +21,14 @@ const COLUMNS: readonly TableColumn<Topic>[] = [
   { name: 'topic', cell: (topic) => <TopicName {...topic} /> },
   { name: 'subscribers', kind: 'named', cell: ({ subscribers }) => <Users {...subscribers} none="none" /> },
   { name: 'producers', kind: 'named', cell: ({ producers }) => <Users {...producers} none="none known" /> },
+  { name: 'busiest senders', kind: 'named', cell: ({ senders }) => <Senders {...senders} /> },
 ];
 
 export function UsedTopicsCard(): JSX.Element {
   const search = useSignal('');
   const { data, isStale } = usePolling(
     `${activeServer.value} ${search.value}`,
-    () => get('/topics', { search: search.value, on: 'active' }),
+    () => get('/topics', { search: search.value, sort: 'in', on: 'active' }),
     SLOW_POLL_MS,
   );
   const field = (
@@ -37,7 +39,9 @@ export function UsedTopicsCard(): JSX.Element {
       {data === null ? (
         <p class="soft">Not known yet.</p>
       ) : data.topics.length === 0 ? (
-        <p>{search.value === '' ? 'No topic has a subscriber or a producer.' : 'No topic matches.'}</p>
+        <p>
+          {search.value === '' ? 'No topic has a subscriber, a producer or a sender.' : 'No topic matches.'}
+        </p>
       ) : (
         <div class="used-topics plain-rows">
           <DataTable columns={COLUMNS} rows={data.topics} keyOf={({ filter }) => filter} />
@@ -77,6 +81,26 @@ const Users = ({ count, first, none }: Topic['subscribers'] & Readonly<{ none: s
       </p>
     ))}
     {count > first.length ? <p class="soft">and {countText(count - first.length)} more</p> : null}
+  </>
+);
+
+const SENDERS_SHOWN = 3;
+
+/** A server of the last release sends none of these. */
+const Senders = ({ count = 0, busiest = [] }: Partial<Topic['senders']>): JSX.Element => (
+  <>
+    {count === 0 ? <span class="soft">none known</span> : null}
+    {busiest.slice(0, SENDERS_SHOWN).map((sender) => (
+      <p key={clientAddress(sender)}>
+        <a href={clientAddress(sender)} onClick={() => scrollTo(0, 0)}>
+          <NameText name={sender.clientId} />
+        </a>{' '}
+        <span class="soft">
+          {sender.messagesPerSecond > 0 ? ratesText(sender) : countWithNoun(sender.messages, 'message')}
+        </span>
+      </p>
+    ))}
+    {count > SENDERS_SHOWN ? <p class="soft">and {countText(count - SENDERS_SHOWN)} more</p> : null}
   </>
 );
 
