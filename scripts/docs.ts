@@ -16,7 +16,6 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PROBLEM_CAUSES } from '../src/base/index.ts';
 import { UPGRADE_TASKS } from '../src/cli/doctor/upgrade-tasks.ts';
 import {
   CLIENT_DROP_RULES,
@@ -29,6 +28,8 @@ import { transitionTable } from '../src/core/pair/index.ts';
 import { HEADER_RULES } from '../src/core/stomp/index.ts';
 import { optionsManual, profileKeys, projectDirectory } from '../src/profile/index.ts';
 import { DIFFERENCES, type Difference } from '../test/support/jms-programs/differences.ts';
+import { PROBLEM_CAUSES } from '../src/core/verdict/index.ts';
+import { PROBLEM_AREAS } from '../src/base/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
@@ -90,9 +91,13 @@ const causesTable = (): string =>
   [
     '| `area` | `cause` | meaning | level | messages are STUCK |',
     '|---|---|---|---|---|',
-    ...Object.entries(PROBLEM_CAUSES).map(
-      ([cause, { area, label, level, holdsMessages }]) =>
-        `| \`${area}\` | \`${cause}\` | ${label} | ${level} | ${holdsMessages ? 'yes' : ''} |`,
+    ...PROBLEM_AREAS.flatMap((area) =>
+      [...PROBLEM_CAUSES]
+        .filter(([, traits]) => traits.area === area)
+        .map(
+          ([cause, { label, level, holdsMessages }]) =>
+            `| \`${area}\` | \`${cause}\` | ${label} | ${level} | ${holdsMessages ? 'yes' : ''} |`,
+        ),
     ),
   ].join('\n');
 

@@ -3,7 +3,8 @@
  * is not minified, and a comment names the source file of each part: see src/io/system/bundle.ts.
  */
 import { gzipSync } from 'node:zlib';
-import { build, type BuildOptions } from 'esbuild';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { PROBLEM_HELP } from '../../src/web/problem-help.ts';
 import { directImports } from './direct-imports.ts';
 import { UNBUNDLED } from './libraries.ts';
 import { joinedJava } from './java.ts';
@@ -26,6 +27,14 @@ const COMMON = {
   legalComments: 'none',
 } as const satisfies BuildOptions;
 
+const problemHelp: Plugin = {
+  name: 'problem-help',
+  setup: (plugin) =>
+    plugin.onLoad({ filter: /problem-help\.ts$/ }, () => ({
+      contents: `export const PROBLEM_HELP = ${JSON.stringify(PROBLEM_HELP)};`,
+    })),
+};
+
 /** `processes`: the entry points of child processes and threads. Returns the files of dist/. */
 export async function bundle(processes: readonly string[]): Promise<Output[]> {
   // All files are in one directory, so that the code finds the others, and package.json two levels up.
@@ -43,7 +52,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
   const web = {
     ...COMMON,
     minify: true,
-    plugins: [directImports],
+    plugins: [problemHelp, directImports],
     jsx: 'automatic',
     jsxImportSource: 'preact',
     outdir: 'dist/web',

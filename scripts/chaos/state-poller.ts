@@ -2,8 +2,7 @@
  * Regularly asks both servers for their state and records every change. This shows which server was active in
  * which epoch, by the servers' own reports.
  */
-import type { ServerName } from '../../src/base/index.ts';
-import type { StateName } from '../../src/core/pair/index.ts';
+import type { ServerName, StateName } from '../../src/base/index.ts';
 import { serves } from '../../src/core/pair/index.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 

@@ -4,7 +4,8 @@
  * docs/setup/share.md ("The share").
  */
 import type { ServerName } from '../../src/base/index.ts';
-import type { Severity, ServerFinding } from '../../src/core/doctor/index.ts';
+import type { Severity } from '../../src/core/doctor/index.ts';
+import type { ServerFinding } from '../../src/reports/index.ts';
 import type { FileServer, ShareName } from './file-servers.ts';
 import { ADDRESS, type Machine } from './machines.ts';
 import type { Pair } from './pair.ts';

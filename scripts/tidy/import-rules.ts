@@ -15,6 +15,7 @@ const NONE = {};
 
 const AREAS: Readonly<Record<string, Area>> = {
   base: { may: [], packages: { buffer: ['utf8-check'], '@exodus/bytes': ['decode-text'] } },
+  reports: { may: ['base'] },
   'core/pair': {
     may: ['base'],
     packages: { xstate: ['machine', 'machine-setup', 'step', 'transition-table'], zlib: ['record'] },
@@ -25,7 +26,7 @@ const AREAS: Readonly<Record<string, Area>> = {
   'core/access': { may: ['base'], packages: { crypto: ['hashes'] } },
   'core/doctor': { may: ['base', 'core/pair'], packages: NONE },
   'core/verdict': { may: ['base', 'core/pair'], packages: NONE },
-  'core/events': { may: ['base'], packages: NONE },
+  'core/events': { may: ['base', 'core/verdict'], packages: NONE },
   'core/amqp': { may: ['base'], packages: NONE },
   'core/selector': { may: ['base'], packages: NONE },
   'core/broker': { may: ['base', 'core/pair', 'core/access', 'core/amqp', 'core/selector'], packages: NONE },
@@ -52,15 +53,7 @@ const AREAS: Readonly<Record<string, Area>> = {
     ],
   },
   admin: {
-    may: [
-      'base',
-      'core',
-      'ports',
-      'runtime',
-      'io/tls-port',
-      'features/services/runtime',
-      'features/repositories/runtime',
-    ],
+    may: ['base', 'core', 'ports', 'runtime', 'io/tls-port'],
   },
   rescue: { may: ['base', 'core', 'ports', 'io'] },
   client: { may: ['base', 'core/mqtt'] },
@@ -144,7 +137,12 @@ const inLayer = (layer: string): string =>
 const isPackage = (name: string): string[] => [`^(node:)?${name}$`, `node_modules/${name}/`];
 
 type Rule = IForbiddenRuleType & Readonly<{ comment: string }>;
-type Side = Readonly<{ path?: string | string[]; pathNot?: string | string[]; circular?: true }>;
+type Side = Readonly<{
+  path?: string | string[];
+  pathNot?: string | string[];
+  circular?: true;
+  dependencyTypesNot?: ['type-only'];
+}>;
 
 const rule = (name: string, comment: string, from: Side, to: Side): Rule => ({
   name,
@@ -154,12 +152,16 @@ const rule = (name: string, comment: string, from: Side, to: Side): Rule => ({
   to,
 });
 
+/** The reports come with `base`. Another rule leaves the pure parts only their types. */
+const withReports = (areas: readonly string[]): readonly string[] =>
+  areas.includes('base') ? [...areas, 'reports'] : areas;
+
 function areaRules([area, { may, packages }]: readonly [string, Area]): Rule[] {
   const from = { path: inArea(area) };
   const rules = [
     rule(`imports-of-${area}`, `src/${area} may import ${may.join(', ') || 'nothing'}`, from, {
       path: SOURCE,
-      pathNot: [area, ...may].map(inArea),
+      pathNot: [area, ...withReports(may)].map(inArea),
     }),
     rule(`entries-for-${area}`, 'that file is private to its directory; import its index.ts', from, {
       path: SOURCE,
@@ -192,7 +194,7 @@ function areaRules([area, { may, packages }]: readonly [string, Area]): Rule[] {
 function layerRules([layer, layers]: readonly [string, readonly string[]]): Rule[] {
   const from = { path: inLayer(layer) };
   const { may, packages } = AREAS[layer] ?? { may: ['base'], packages: NONE };
-  const areas = [layer, ...may.filter((area) => area !== 'features')];
+  const areas = [layer, ...withReports(may).filter((area) => area !== 'features')];
   const isPartOfArea = layer === 'server' || layer === 'cli';
   return [
     rule(`imports-of-feature-${layer}`, `the ${layer} of a feature may import ${areas.join(', ')}`, from, {
@@ -252,6 +254,12 @@ export const IMPORT_RULES: readonly Rule[] = [
     'only src/cli/verify may import the simulator and the explorer',
     { path: SOURCE, pathNot: [inArea('verify'), inArea('cli/verify')] },
     { path: inArea('verify') },
+  ),
+  rule(
+    'types-of-reports',
+    'the schemas need zod, so this part may import only their types',
+    { path: ['core', 'ports', 'runtime'].flatMap((name) => [inArea(name), inLayer(name)]) },
+    { path: inArea('reports'), dependencyTypesNot: ['type-only'] },
   ),
   rule(
     'one-protocol',

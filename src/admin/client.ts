@@ -2,10 +2,10 @@
 import type { IncomingMessage } from 'node:http';
 import { isOlderRelease, LAST_RELEASE } from '../base/index.ts';
 import { parseEvents, type PairEvent } from '../core/events/index.ts';
+import type { ServerStatus } from '../reports/index.ts';
 import type { ChangeBatch } from './batch-header.ts';
 import { AdminError, adminErrors, TooOldError } from './errors.ts';
 import type { ApiResponseBody, ApiRequestBody, EndpointSchemas, ApiQuery } from './endpoint-schema.ts';
-import type { ServerStatus } from './status.ts';
 import { AdminTransport, readResponseText, type AdminAddress, type AdminRequest } from './transport.ts';
 
 /** Timeout for quick requests. A frozen server must not keep an operator waiting. */

@@ -3,7 +3,8 @@
  * ports.
  */
 import { serves } from '../core/pair/index.ts';
-import { verdict, type ReportedStatus } from '../core/verdict/index.ts';
+import { verdict } from '../core/verdict/index.ts';
+import type { ReportedStatus } from '../reports/index.ts';
 
 type HealthEndpoint = Readonly<{
   meaning: string;

@@ -2,15 +2,13 @@
  * Provides the HTTP API between operators and a running server, its client, and what both need to know. The routes come
  * from the server's table of endpoints.
  */
+export { listOf, serverNameSchema, timestamp } from '../reports/index.ts';
 export {
-  listOf,
   deprecated,
   raiseFormatSchema,
   opIdSchema,
   refusalSchema,
   resultSchema,
-  serverNameSchema,
-  timestamp,
   type ApiRefusal,
 } from './schemas.ts';
 export { type ChangeBatch } from './batch-header.ts';
@@ -47,7 +45,6 @@ export {
   type StreamedResponse,
 } from './endpoint-schema.ts';
 export { userRemovalText, type UserRemovalResult } from './user-removal-result.ts';
-export { repositorySummary } from './repository-summary.ts';
 export { PERMISSIONS_PARAMETER, permissionsShape, requireUses } from './authorisation.ts';
 export {
   hasRole,
@@ -61,7 +58,7 @@ export {
 } from './roles.ts';
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
-export { damageOf, isServing, type ListenerAddresses, type ServerStatus } from './status.ts';
+export { damageOf, isServing } from './status.ts';
 export { readOnlyToken } from './token.ts';
 export { jsonLine, type EncodedLists } from './json-line.ts';
 export { AddedAccess } from './added-access.ts';

@@ -13,8 +13,8 @@ import {
 } from '../base/index.ts';
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
-import type { ServerStatus } from './status.ts';
-import { verdict, lostMessages, type DropReport, type OpenProblems } from '../core/verdict/index.ts';
+import { verdict, lostMessages } from '../core/verdict/index.ts';
+import type { ServerStatus, DropReport, OpenProblems } from '../reports/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
 type BrokerCounts = Readonly<{

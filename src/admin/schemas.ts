@@ -1,10 +1,6 @@
 /** Defines the schemas that several endpoints share. With them, the compiler checks what each endpoint returns. */
 import * as z from 'zod';
-import { SERVERS } from '../base/index.ts';
 
-export const listOf = <T extends z.ZodType>(item: T) => z.array(item).readonly();
-export const serverNameSchema = z.enum(SERVERS);
-export const timestamp = z.number().describe('Milliseconds since 1970.');
 export const opIdSchema = z.object({ seq: z.number(), index: z.number() });
 
 /** The answer to a request that the server did not carry out. */

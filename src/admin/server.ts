@@ -6,8 +6,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import { errorText, type Clock, type Log } from '../base/index.ts';
-import type { ReportedStatus } from '../core/verdict/index.ts';
 import { keyedServer, secretsOf } from '../io/tls-port/index.ts';
+import type { ReportedStatus } from '../reports/index.ts';
 import { serveConfiguration, type ConfigurationSource } from './peer-configuration.ts';
 import {
   createRequestAuthenticator,

@@ -11,14 +11,8 @@ export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { Mutex } from './mutex.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';
 export {
-  messageFacts,
-  messagePreview,
-  payloadCutText,
-  type JmsView,
-  type MessageView,
-} from './message-facts.ts';
-export {
   bytesFromBase64,
+  payloadPreview,
   isShownAsHex,
   PAYLOAD_FORMATS,
   payloadText,
@@ -65,7 +59,7 @@ export { ReceiveBuffer } from './receive-buffer.ts';
 export { THROTTLE_MS, ThrottledWarnings } from './throttled-warnings.ts';
 export { isRetiredKey, isRetiredValue, RETIRED_CAUSES, RETIRED_NAMES } from './retired-names.ts';
 export { encodeTextLike, encodingOf, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
-export { otherServer, SERVERS, type ServerName } from './server-name.ts';
+export { otherServer, SERVERS, type ServerName, type StateName } from './server-name.ts';
 export {
   collectsTemporaryTopics,
   ACTIVEMQ_ADMIN_PREFIX,
@@ -148,23 +142,14 @@ export {
 export { STALL_CAUSES, type StallCause } from './stall-causes.ts';
 export { textHash } from './text-hash.ts';
 export { WireError } from './wire-error.ts';
-export {
-  isProblemCause,
-  parseCause,
-  PROBLEM_AREAS,
-  PROBLEM_CAUSES,
-  PROBLEM_LEVELS,
-  PROBLEM_SEVERITIES,
-  type CauseTraits,
-  type ProblemCause,
-} from './problem-causes.ts';
+export { PROBLEM_AREAS, PROBLEM_SEVERITIES } from './problem-areas.ts';
 export {
   deadLetterQueueOf,
   isDeadLetterQueue,
   OWN_DEAD_LETTER_QUEUE,
   sourceQueueOf,
 } from './dead-letter-queue.ts';
-export { ALL_LINKS_BYTES_MAX, type MemoryUse } from './memory-use.ts';
+export { ALL_LINKS_BYTES_MAX } from './memory-use.ts';
 export { addToTopN } from './top-n.ts';
 export { activeMqPatternIssue, matchesActiveMqPattern } from './activemq-pattern.ts';
 export { virtualTopicOf, virtualTopicsFrom, type VirtualTopics } from './virtual-topics.ts';
@@ -176,14 +161,10 @@ export {
   STATE_KINDS,
   textMemory,
   type AlarmStep,
-  type MemoryAlarmReport,
   type MemoryLevel,
-  type MemoryLimit,
-  type MemoryReport,
   type MemorySample,
   type StateCapacity,
   type StateKind,
-  type StateMemoryReport,
   type StateUse,
 } from './state-memory.ts';
 export {
@@ -197,3 +178,4 @@ export {
   type Traffic,
   type TrafficSort,
 } from './traffic.ts';
+export { PAUSE_KINDS, type PauseKind } from './pause-kinds.ts';

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import type { ServerStatus } from '../admin/index.ts';
+import type { ServerStatus } from '../reports/index.ts';
 
 /**
  * Drops root's permissions for those of the owner of `home`, until this process ends. Returns that user's name;

@@ -1,9 +1,10 @@
 /** Finds out whether a server is active after the other one has stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isServing, TooOldError, type ServerStatus } from '../admin/index.ts';
+import { isServing, TooOldError } from '../admin/index.ts';
 import { otherServer, type ServerName } from '../base/index.ts';
 import { obstacleOf } from '../core/verdict/index.ts';
 import type { Profile } from '../profile/index.ts';
+import type { ServerStatus } from '../reports/index.ts';
 import type { ReachedPair } from './access/servers.ts';
 import type { ServerClient } from './target-options.ts';
 

@@ -1,8 +1,9 @@
 /** Chooses a responding server for a command about the pair, if neither the user nor the machine names one. */
 import { statSync } from 'node:fs';
-import { isServing, type ServerStatus } from '../admin/index.ts';
+import { isServing } from '../admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, type Profile } from '../profile/index.ts';
+import type { ServerStatus } from '../reports/index.ts';
 import { isCopy } from './copied-profile.ts';
 import { clientsOf, profileFile, profileOf, savedProfileOf, type TargetOptions } from './target-options.ts';
 

@@ -1,7 +1,7 @@
 /** Assembles the features, the monitoring and the operators' tools around a server that was just opened. */
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import { required, type Clock, type Log, type Random, type MemoryReport } from '../base/index.ts';
+import { required, type Clock, type Log, type Random } from '../base/index.ts';
 import type { EventPayload } from '../core/events/index.ts';
 import { frequentRepairsText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
@@ -21,6 +21,7 @@ import { HashSemaphore, PasswordVerifier } from '../runtime/access/index.ts';
 import { CheckGuard } from '../runtime/monitor/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
+import type { MemoryReport } from '../reports/index.ts';
 import { recordInterrupted } from './api/message-audit.ts';
 import { AddressMonitor } from './clients/address-monitor.ts';
 import { AwayTimes } from './clients/away-times.ts';

@@ -1,5 +1,5 @@
 /** Lists the parts of a running server that operators' orders use. */
-import type { Clock, Log, MemoryReport } from '../base/index.ts';
+import type { Clock, Log } from '../base/index.ts';
 import type { PairLogFile } from '../io/events/index.ts';
 import type { Certificates } from '../io/net/index.ts';
 import type { LineProbe } from '../ports/index.ts';
@@ -9,6 +9,7 @@ import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
 import type { Repositories } from '../features/repositories/runtime/index.ts';
 import type { ServerCore } from '../runtime/server/index.ts';
 import type { AlertCoordinator } from '../features/alerts/runtime/index.ts';
+import type { MemoryReport, DirectoryStatus } from '../reports/index.ts';
 import type { AwayTimes } from './clients/away-times.ts';
 import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
@@ -32,7 +33,7 @@ import type { StatusCollector } from './monitoring/status-collector.ts';
 import type { PairEvents } from './monitoring/pair-events.ts';
 import type { DropMonitor } from './monitoring/drop-monitor.ts';
 import type { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
-import type { DirectoryAccess, DirectoryStatus } from '../runtime/access/index.ts';
+import type { DirectoryAccess } from '../runtime/access/index.ts';
 import type { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import type { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import type { Trends } from './monitoring/trends.ts';

@@ -1,6 +1,5 @@
 /** Defines the errors of a server's endpoints and resources. */
-import { CodedError, type ServerName } from '../base/index.ts';
-import type { StateName } from '../core/pair/index.ts';
+import { CodedError, type ServerName, type StateName } from '../base/index.ts';
 import { unknownQueueText } from '../core/verdict/index.ts';
 
 export const resourceErrors = {

@@ -2,10 +2,11 @@
  * Divides the memory of a server between the program, its caches and budgets, and the rest, which the lasting state and the
  * connections share. Source: docs/reference/limits.md, "Memory".
  */
-import { bytesText, countText, type MemoryLimit, type StateCapacity } from '../base/index.ts';
+import { bytesText, countText, type StateCapacity } from '../base/index.ts';
 import { MESSAGE_MEMORY_BYTES, PAGING, type PagingSizes } from '../core/broker/index.ts';
 import { snapshotOf, valueAt, type Profile } from '../profile/index.ts';
 import type { ServerSettings } from '../runtime/server/index.ts';
+import type { MemoryLimit } from '../reports/index.ts';
 
 const MIB = 1024 * 1024;
 /** With less memory, the caches shrink in proportion, but not below `SCALE_MIN`. */

@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { ServerName } from '../base/index.ts';
-import type { PairCondition } from '../core/verdict/index.ts';
+import type { PairCondition } from '../reports/index.ts';
 import { VerdictBanner } from './components/index.ts';
 import { ownAddress } from './own-address.ts';
 import { receivedAt, isStale } from './state.ts';

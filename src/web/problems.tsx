@@ -2,7 +2,8 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { countWithNoun } from '../base/index.ts';
-import type { Info, OpenProblems, Problem } from '../core/verdict/index.ts';
+import type { Info, OpenProblems, Problem } from '../reports/index.ts';
+import { PROBLEM_HELP } from './problem-help.ts';
 import { Button, Card, NameText, StateLabel } from './components/index.ts';
 import { localDateText } from './format.ts';
 import { withInstanceHint } from './instance-hint.ts';
@@ -79,11 +80,16 @@ function Action({ problem: { area, name, subject } }: Readonly<{ problem: Proble
   );
 }
 
-const Explanation = ({ entry: { text, todo, area, causes } }: Readonly<{ entry: Info }>): JSX.Element => (
+export function ReadMore({ causes: [main = ''] }: Pick<Problem, 'causes'>): JSX.Element {
+  const help = PROBLEM_HELP[main.split(':')[0] ?? ''] ?? 'operate/status#open-problems';
+  return <a href={`#manual/${help.replace('#', '~')}`}>Read more</a>;
+}
+
+const Explanation = ({ entry: { text, todo, causes } }: Readonly<{ entry: Info }>): JSX.Element => (
   <div>
     <p>{text}</p>
     <p class="soft">
-      {withInstanceHint(todo)} <a href={`#manual/problem/${area}/${causes[0] ?? ''}`}>Read more</a>
+      {withInstanceHint(todo)} <ReadMore causes={causes} />
     </p>
   </div>
 );

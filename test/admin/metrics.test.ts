@@ -11,12 +11,12 @@ import {
   metricsText,
   openAdmin,
   type MetricsSnapshot,
-  type ServerStatus,
 } from '../../src/admin/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { adminOptions, SECRET } from '../support/admin-options.ts';
 import { CONNECTED, dropped, ORDERS } from '../support/samples/forward-status.ts';
 import { active, alone, healthResult, passive } from '../support/samples/server-status.ts';
+import type { ServerStatus } from '../../src/reports/index.ts';
 
 const measured = (status: ServerStatus): MetricsSnapshot => ({
   open: { flow: { word: 'MOVING', means: '' }, problems: [], more: 0 },

@@ -1,10 +1,11 @@
 /** How payloads and properties become text for terminals and pages. */
 import { expect, test } from 'vitest';
-import { messagePreview, payloadText, PAYLOAD_FORMATS, visibleText } from '../../src/base/index.ts';
+import { payloadText, PAYLOAD_FORMATS, visibleText } from '../../src/base/index.ts';
 import { messageLines } from '../../src/cli/terminal/message-lines.ts';
 import { encodeMessageProperties } from '../../src/core/mqtt/index.ts';
-import { messageSchema, messageViewOf } from '../../src/server/api/message-view.ts';
+import { messageViewOf } from '../../src/server/api/message-view.ts';
 import { contentOf } from '../support/memory/broker-harness.ts';
+import { messagePreview, messageSchema } from '../../src/reports/index.ts';
 
 const UNSAFE = /[^\P{C}\t\n]|[\p{Zl}\p{Zp}]/u;
 const HOSTILE = '\u001b]0;title\u0007\u001b[2J\r\u009b\u202e\u2066\u200b\u2028\u{e0041}';

@@ -2,7 +2,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { AdminClient, AdminError, type ServerStatus } from '../../src/admin/index.ts';
+import { AdminClient, AdminError } from '../../src/admin/index.ts';
 import { SERVERS } from '../../src/base/index.ts';
 import { createProgram } from '../../src/cli/commands.ts';
 import { respondingServer } from '../../src/cli/responding-server.ts';
@@ -10,6 +10,7 @@ import { platform } from '../../src/io/platform/index.ts';
 import { windows } from '../../src/io/platform/windows.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
+import type { ServerStatus } from '../../src/reports/index.ts';
 
 let profile = '';
 

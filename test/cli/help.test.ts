@@ -8,7 +8,7 @@ import { manualLines } from '../../src/cli/help/help.ts';
 import { readManual } from '../../src/io/system/index.ts';
 import { Manual } from '../../src/manual/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { PROBLEM_PAGES } from '../../src/web/pages/problem-pages.ts';
+import { PROBLEM_CAUSES } from '../../src/core/verdict/index.ts';
 import { builtFile } from '../support/built-files.ts';
 
 const files = await readManual(projectDirectory, { readdir, readFile });
@@ -71,9 +71,13 @@ test('a command comes before its page, and an error names its help', { tags: ['s
   });
 });
 
-test('each problem of the web console leads to a page and heading that exist', () => {
-  for (const name of Object.values(PROBLEM_PAGES)) {
-    const [{ subject, anchor }] = manual.placesNamed(name);
-    expect(['', ...manual.page(subject).sections.map((one) => one.anchor)], name).toContain(anchor);
+test('each problem leads to a section that exists, and not to the top of a page', () => {
+  for (const { help } of PROBLEM_CAUSES.values()) {
+    const [{ subject, anchor }] = manual.placesNamed(help);
+    expect(anchor, help).toBe(help.split('#')[1]);
+    expect(
+      manual.page(subject).sections.map((one) => one.anchor),
+      help,
+    ).toContain(anchor);
   }
 });

@@ -1,8 +1,8 @@
 /** `lockstep restart` says why it waits. Source: docs/operate/upgrade.md. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { ServerStatus } from '../../src/admin/index.ts';
 import { restartServer } from '../../src/cli/lifecycle/restart.ts';
 import { active, healthResult, passive } from '../support/samples/server-status.ts';
+import type { ServerStatus } from '../../src/reports/index.ts';
 
 test.each([
   [2, []],

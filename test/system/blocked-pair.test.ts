@@ -8,13 +8,14 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SERVERS, type ServerName } from '../../src/base/index.ts';
-import { pairVerdict, type PairVerdict } from '../../src/core/verdict/index.ts';
+import { pairVerdict } from '../../src/core/verdict/index.ts';
 import { pairDirectory } from '../../src/io/witness/directory.ts';
 import { addHostedPair, removeHostedPair } from '../../src/io/witness/index.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { protectedPair, Traffic } from '../support/processes/traffic.ts';
 import { PAIR } from '../support/processes/witness-process.ts';
 import { WitnessedPair } from '../support/processes/witnessed-pair.ts';
+import type { PairVerdict } from '../../src/reports/index.ts';
 
 /** Waits for this advice, or for this word. */
 const advises = (pair: PairUnderTest, advice: string): Promise<PairVerdict> =>

@@ -8,10 +8,10 @@ import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/base/index.ts';
-import type { DoctorReport } from '../../src/core/doctor/index.ts';
 import { SECRET } from '../support/processes/pair.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';
+import type { DoctorReport } from '../../src/reports/index.ts';
 
 type Report = DoctorReport & Readonly<{ verdict: string }>;
 

@@ -8,7 +8,6 @@ import { spawn } from 'node:child_process';
 import { mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { ServerStatus } from '../../src/admin/index.ts';
 import type { ServerName } from '../../src/base/index.ts';
 import type { ServerVerdict } from '../../src/core/verdict/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
@@ -16,6 +15,7 @@ import { scratchDirectory } from '../support/scratch-directory.ts';
 import { SECRET, ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
 import { writeFullProfiles } from '../support/shipped-profiles.ts';
+import type { ServerStatus } from '../../src/reports/index.ts';
 
 type Report = Record<ServerName, { verdict: ServerVerdict; status: ServerStatus | null }>;
 

@@ -11,13 +11,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import type { ServerStatus } from '../../src/admin/index.ts';
 import { required, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
 import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
+import type { ServerStatus } from '../../src/reports/index.ts';
 
 const TODAY = join(projectDirectory, 'dist/cli/main.js');
 const HOSTS = { primary: '10.77.0.11', secondary: '10.77.0.12', third: '10.77.0.1' };

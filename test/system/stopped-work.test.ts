@@ -6,12 +6,12 @@
  */
 import { expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { parseCause } from '../../src/base/index.ts';
 import { canMount } from '../support/machines/small-disks.ts';
 import { ManualPage } from '../support/manual-page.ts';
 import { FAULTS, PATIENTLY, type Fault } from '../support/processes/faults-at-work.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { mailServer } from '../support/servers/mail-server.ts';
+import { parseCause } from '../../src/core/verdict/index.ts';
 
 /** `more`: replaces keys of each trigger. */
 function manualTriggers(more: object): string {

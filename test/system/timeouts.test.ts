@@ -4,9 +4,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { DoctorReport } from '../../src/core/doctor/index.ts';
 import { shippedTimeouts } from '../support/processes/pair.ts';
 import { WitnessedPair } from '../support/processes/witnessed-pair.ts';
+import type { DoctorReport } from '../../src/reports/index.ts';
 
 test(
   'doctor knows the pauses of the other server, its disk and the witness',

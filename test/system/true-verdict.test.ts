@@ -4,9 +4,10 @@ import { open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SERVERS } from '../../src/base/index.ts';
-import { pairVerdict, verdict, type PairVerdict } from '../../src/core/verdict/index.ts';
+import { pairVerdict, verdict } from '../../src/core/verdict/index.ts';
 import { PairUnderTest, shippedTimeouts } from '../support/processes/pair.ts';
 import { platform } from '../../src/io/platform/index.ts';
+import type { PairVerdict } from '../../src/reports/index.ts';
 
 const LONG = { tags: ['long'], timeout: 240_000 };
 

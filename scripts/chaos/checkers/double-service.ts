@@ -4,8 +4,8 @@
  * other. It is not an error if two servers *believe* that they are active in different epochs, because one of
  * them is only late. Source: PROTOCOL.md §2 Claim, Ack; REASONS.md C4.
  */
-import type { ServerName } from '../../../src/base/index.ts';
-import type { EpochStart, StateName } from '../../../src/core/pair/index.ts';
+import type { ServerName, StateName } from '../../../src/base/index.ts';
+import type { EpochStart } from '../../../src/core/pair/index.ts';
 import { serves } from '../../../src/core/pair/index.ts';
 import { idOf, type WireEvent } from './wire.ts';
 

@@ -1,7 +1,8 @@
 /** The doctor's check of the clients: asks the active server how long they would wait after a power cut. */
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
-import { warningFinding, type ServerFinding } from '../../core/doctor/index.ts';
+import { warningFinding } from '../../core/doctor/index.ts';
 import { readFromActive, type Servers } from '../access/active-server.ts';
+import type { ServerFinding } from '../../reports/index.ts';
 
 const UNKNOWN = warningFinding(
   'clients',

@@ -2,10 +2,11 @@
  * The doctor's check for conflicts with the other pairs of this machine. A server opens its client ports only while
  * it is active, so a port that two pairs use may go unnoticed until a failover.
  */
-import { errorFinding, type ServerFinding } from '../../core/doctor/index.ts';
+import { errorFinding } from '../../core/doctor/index.ts';
 import { resourceConflicts, loadProfile, type Profile } from '../../profile/index.ts';
 import { localPairs } from '../local-pairs.ts';
 import { configDirectories } from '../server-env.ts';
+import type { ServerFinding } from '../../reports/index.ts';
 
 /** `file`: the file of `profile`. Returns nothing if that is not a server of this machine. */
 export async function conflictFindings(profile: Profile, file: string): Promise<ServerFinding[]> {

@@ -2,8 +2,8 @@
  * Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait.
  */
 import { otherServer, pluralText, roundedTimeText } from '../../base/index.ts';
-import type { DoctorReport, ServerFinding, FailoverEstimate } from '../../core/doctor/index.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
+import type { DoctorReport, ServerFinding, FailoverEstimate } from '../../reports/index.ts';
 
 export type DoctorVerdict = 'NOT READY' | 'NEARLY READY' | 'READY';
 

@@ -5,14 +5,10 @@
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { errorText, type ServerName } from '../../base/index.ts';
-import {
-  errorFinding,
-  warningFinding,
-  type DoctorReport,
-  type ServerFinding,
-} from '../../core/doctor/index.ts';
+import { errorFinding, warningFinding } from '../../core/doctor/index.ts';
 import { homeDirectory, storePermissionWarnings, securityWarnings } from '../../profile/index.ts';
 import { serversOf, type ReachedPair } from '../access/servers.ts';
+import type { DoctorReport, ServerFinding } from '../../reports/index.ts';
 import { clientWaitFindings } from './doctor-clients.ts';
 import { conflictFindings } from './doctor-pairs.ts';
 import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen.ts';
@@ -102,7 +98,7 @@ async function runChecks(
 ): Promise<DoctorReport> {
   try {
     const found = await own.post('/doctor', { isQuick });
-    return found as DoctorReport; // A later release may have further checks.
+    return found;
   } catch (error) {
     // The port may belong to another program, or to a release without these checks.
     const isUnavailable =

@@ -1,8 +1,9 @@
 /** Finds what an upgrade leaves to the operator: its tasks while the pair is upgrading, and the retired names afterwards. */
 import { protocolsOf, topicStyleIn } from '../../base/index.ts';
-import { warningFinding, type Finding } from '../../core/doctor/index.ts';
+import { warningFinding } from '../../core/doctor/index.ts';
 import { isSetIn, networkListenerKey, validateProfile, type Profile } from '../../profile/index.ts';
 import { requestFor, type TargetOptions } from '../target-options.ts';
+import type { Finding } from '../../reports/index.ts';
 import { UPGRADE_TASKS, type PairFacts } from './upgrade-tasks.ts';
 
 const advice = (text: string, remedy: string): Finding => warningFinding('profiles', text, remedy);

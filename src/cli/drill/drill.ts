@@ -5,11 +5,12 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
+import { isServing, QUICK_MS_MAX } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 import { drillEndpoints } from './endpoints.ts';
 import { injectFailure, resumeFrozen, whyNotLocal, type DrillKind } from './inject-failure.ts';
 import { DRILL_TOPICS, drillLogin } from './login.ts';

@@ -3,8 +3,8 @@
  * certainly on this machine and something will start it again.
  */
 import { hostname } from 'node:os';
-import type { ServerStatus } from '../../admin/index.ts';
 import { platform } from '../../io/platform/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 
 export type DrillKind = 'switchover' | 'kill' | 'freeze';
 

@@ -5,7 +5,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { AdminError, adminErrors, isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
+import { AdminError, adminErrors, isServing, QUICK_MS_MAX } from '../../admin/index.ts';
 import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop, pairVerdict } from '../../core/verdict/index.ts';
 import { homeDirectory, InvalidProfileError, profileIn } from '../../profile/index.ts';
@@ -29,6 +29,7 @@ import {
   type ServerClient,
 } from '../target-options.ts';
 import { missingResource, serverStart } from '../late-start/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 import { loadProgram } from './load-program.ts';
 import { isCopy } from '../copied-profile.ts';
 

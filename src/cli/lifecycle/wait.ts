@@ -1,7 +1,7 @@
 /** Waits for a state of the pair, for scripts such as upgrades. After a timeout, the exit code is that of `status`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, type Command } from 'commander';
-import { isServing, type ServerStatus } from '../../admin/index.ts';
+import { isServing } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { verdict } from '../../core/verdict/index.ts';
 import { statusServersOf } from '../access/servers.ts';
@@ -10,6 +10,7 @@ import { exitCode } from '../exit-codes.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 
 const POLL_MS = 200;
 

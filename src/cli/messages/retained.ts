@@ -4,7 +4,6 @@ import {
   bytesText,
   countText,
   countWithNoun,
-  messagePreview,
   visibleText,
   type PayloadFormat,
   type ServerName,
@@ -18,6 +17,7 @@ import { requireConfirmation } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import { messagePreview } from '../../reports/index.ts';
 import { AS_TASK, atLeast, reportStop, runCommand } from './message-task.ts';
 
 type Flags = TargetOptions & Readonly<{ on: ServerName; json: boolean }>;

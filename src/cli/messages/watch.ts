@@ -6,9 +6,7 @@ import {
   isDeadLetterQueue,
   countWithNoun,
   dateText,
-  messagePreview,
   visibleText,
-  type MessageView,
   type PayloadFormat,
   type ServerName,
 } from '../../base/index.ts';
@@ -20,6 +18,7 @@ import { jsonText } from '../terminal/json-text.ts';
 import { messageLines, payloadFormatOption } from '../terminal/message-lines.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import { messagePreview, type MessageView } from '../../reports/index.ts';
 import { parseCount, waitForInterrupt } from './client-options.ts';
 
 type WatchFlags = TargetOptions &

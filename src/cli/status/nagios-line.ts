@@ -3,8 +3,9 @@
  * guidelines.
  */
 import { countWithNoun } from '../../base/index.ts';
-import { adviceFor, pairVerdict, openProblems, type PairCondition } from '../../core/verdict/index.ts';
+import { adviceFor, pairVerdict, openProblems } from '../../core/verdict/index.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';
+import type { PairCondition } from '../../reports/index.ts';
 import type { PairStatus } from './status-screen.ts';
 
 export const NAGIOS_UNKNOWN = 3;

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
 import { errorText, systemdUnitOf, type ServerName } from '../../base/index.ts';
-import { pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
+import { pairVerdict } from '../../core/verdict/index.ts';
 import { enabledListeners, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -11,6 +11,7 @@ import { reachingProfile } from '../running-pair.ts';
 import { clientsOf } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { configDirectories, unreadableServerEnv } from '../server-env.ts';
+import type { PairCondition } from '../../reports/index.ts';
 import { quickPairStatus } from './status.ts';
 
 type Row = Readonly<{

@@ -1,11 +1,12 @@
 /** `lockstep problems`: lists the open problems. Source: docs/operate/status.md. */
 import { Option, type Command } from 'commander';
 import { minuteText, type ServerName } from '../../base/index.ts';
-import { openProblems, pairVerdict, type Info } from '../../core/verdict/index.ts';
+import { openProblems, pairVerdict, helpFor } from '../../core/verdict/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
+import type { Info } from '../../reports/index.ts';
 import { ASK_BOTH, nagiosProblems } from './nagios-line.ts';
 import { exitSoon, readPairStatus, runNagiosCheck } from './status.ts';
 
@@ -46,12 +47,13 @@ async function list(options: Options): Promise<number> {
   );
 }
 
-const entryLines = ({ subject, text, todo, command }: Info, level: string): string[] => [
+const entryLines = ({ subject, text, todo, command, causes }: Info, level: string): string[] => [
   '',
   `${subject}  (${level})`,
   ...[
     ...wrapLines(text, WIDTH - 2),
     ...wrapLines(`Next: ${todo}`, WIDTH - 2),
     ...(command === '' ? [] : [`  ${command}`]),
+    `More: lockstep help ${helpFor(causes)}`,
   ].map((line) => `  ${line}`),
 ];

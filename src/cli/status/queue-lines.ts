@@ -1,8 +1,8 @@
 /** Describes the queues of a status: all of a few, or the worst and the number of the others. A shared reason comes once. */
-import type { ServerStatus } from '../../admin/index.ts';
 import { countWithNoun } from '../../base/index.ts';
-import { queueText, stallText, worstQueues, type QueueReport } from '../../core/verdict/index.ts';
+import { queueText, stallText, worstQueues } from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
+import type { ServerStatus, QueueReport } from '../../reports/index.ts';
 
 const QUEUES_MAX = 10;
 

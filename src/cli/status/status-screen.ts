@@ -1,5 +1,5 @@
 /** Formats the details of both servers as a table with a column for each server. */
-import { isServing, type ServerStatus } from '../../admin/index.ts';
+import { isServing } from '../../admin/index.ts';
 import {
   bytesText,
   durationText,
@@ -18,6 +18,7 @@ import {
   verdict,
   type Silences,
 } from '../../core/verdict/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 import { queueLines } from './queue-lines.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 

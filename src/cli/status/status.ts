@@ -5,7 +5,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { AdminError, type ServerStatus } from '../../admin/index.ts';
+import { AdminError } from '../../admin/index.ts';
 import { errorText, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import {
   adviceFor,
@@ -23,6 +23,7 @@ import { statusServersOf, type ReachedPair } from '../access/servers.ts';
 import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { readRestoreNote } from '../../rescue/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 import { readMergedEvents } from './merged-events.ts';
 import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
 import { summaryScreen } from './summary-screen.ts';

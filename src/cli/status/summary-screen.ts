@@ -2,7 +2,6 @@
  * Formats the summary of the pair in 80 columns: one word, its meaning, the facts, recent events and what to do
  * now. `status-screen.ts` shows all details.
  */
-import type { ServerStatus } from '../../admin/index.ts';
 import { countWithNoun, otherServer, pluralText, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import {
@@ -20,6 +19,7 @@ import {
   withoutRepeatedVerdicts,
   type PairEvent,
 } from '../../core/events/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';

@@ -1,14 +1,7 @@
 /** Formats a message as lines for a terminal. Nothing in a message can control the terminal or imitate a heading. */
 import { Option } from 'commander';
-import {
-  bytesFromBase64,
-  messageFacts,
-  PAYLOAD_FORMATS,
-  payloadCutText,
-  payloadText,
-  type MessageView,
-  type PayloadFormat,
-} from '../../base/index.ts';
+import { bytesFromBase64, PAYLOAD_FORMATS, payloadText, type PayloadFormat } from '../../base/index.ts';
+import { messageFacts, payloadCutText, type MessageView } from '../../reports/index.ts';
 
 const [MQTT_WIDTH, JMS_WIDTH] = [14, 18] as const;
 

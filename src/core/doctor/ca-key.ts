@@ -1,6 +1,7 @@
 /** Evaluates whether the pair can still renew its certificates after it has lost a machine. */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { okFinding, warningFinding, type Finding } from './finding.ts';
+import type { Finding } from '../../reports/index.ts';
+import { okFinding, warningFinding } from './finding.ts';
 
 /** `unused`: the server has no certificate from the pair's own authority. `elsewhere`: by the operator's choice. */
 export type CaKeyState = 'unused' | 'here' | 'missing' | 'elsewhere';

@@ -3,7 +3,8 @@
  * connections. Source: docs/clients/devices.md, "Wait after a power cut".
  */
 import { countText, roundedTimeText } from '../../base/index.ts';
-import { okFinding, warningFinding, type Finding } from './finding.ts';
+import type { ClientWait, WaitSummary } from '../../reports/index.ts';
+import { okFinding, warningFinding } from './finding.ts';
 
 export type WaitingClient = Readonly<{
   /** As agreed, so `mqtt.keepAliveMax` is applied. For AMQP, the client's own idle time-out. 0: none. */
@@ -29,18 +30,6 @@ export type WaitingPair = Readonly<{
   resetMs: number;
   /** Both servers run on one machine. Its clients then count as if they ran on another one. */
   isTrial: boolean;
-}>;
-
-export const WAIT_CAUSES = ['ownAddress', 'notReset', 'balancer', 'localBalancer', 'reset', 'local'] as const;
-type WaitCause = (typeof WAIT_CAUSES)[number];
-
-export type ClientWait = Readonly<{
-  cause: WaitCause;
-  minMs: number;
-  /** Null: no limit. */
-  maxMs: number | null;
-  /** The keep-alive can make the client wait longer than the takeover, and longer than `SLOW_MS`. */
-  isSlow: boolean;
 }>;
 
 const SLOW_MS = 10_000;
@@ -69,9 +58,13 @@ function silenceMs({ keepAliveSeconds, serverIdleMs = 0 }: WaitingClient): numbe
   return ms + Math.min(ms, serverIdleMs / 2);
 }
 
-const canBeClosedEarly = (cause: WaitCause): boolean => cause === 'notReset' || cause === 'balancer';
+const canBeClosedEarly = (cause: ClientWait['cause']): boolean =>
+  cause === 'notReset' || cause === 'balancer';
 
-function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: WaitingPair): WaitCause {
+function causeOf(
+  { localAddress, isProxied, isLocal }: WaitingClient,
+  pair: WaitingPair,
+): ClientWait['cause'] {
   if (isLocal && !pair.isTrial) return isProxied ? 'localBalancer' : 'local';
   const isFloating = pair.floatingAddresses.includes(localAddress);
   if (isFloating && pair.whyNoReset === null) return 'reset';
@@ -92,8 +85,6 @@ type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & {
   mqtt5: number;
   amqp: number;
 };
-
-export type WaitSummary = Readonly<{ clients: number; slow: number; findings: readonly Finding[] }>;
 
 const SHORT_KEEP_ALIVE = `a keep-alive of at most ${SLOW_MS / 2_000} s`;
 const SEE_ALSO =

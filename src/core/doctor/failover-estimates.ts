@@ -4,13 +4,8 @@
  * docs/reference/performance.md has measurements.
  */
 import { reliefWait, type PairOptions } from '../pair/index.ts';
+import type { FailoverEstimate } from '../../reports/index.ts';
 import type { ShareKind } from './mount.ts';
-
-export type FailoverEstimate = Readonly<{
-  what: string;
-  /** Null if it can't be calculated here. */
-  ms: number | null;
-}>;
 
 export type FailoverFacts = Readonly<{
   timing: PairOptions;

@@ -1,7 +1,7 @@
 /** Defines the findings of the doctor, in sentences for operators. */
+import type { Finding } from '../../reports/index.ts';
 
-/** `repair`: the problem breaks a guarantee. `think`: it might, or could not be checked. `fine`: no problem. */
-export type Severity = 'repair' | 'think' | 'fine';
+export type Severity = Finding['gravity'];
 
 export type DoctorCheck =
   | 'share'
@@ -27,15 +27,6 @@ export type DoctorCheck =
   | 'directory'
   | 'rules'
   | 'server';
-
-export type Finding = Readonly<{
-  check: DoctorCheck;
-  gravity: Severity;
-  /** The problem and its consequences. */
-  text: string;
-  /** What to do; empty for `fine`. */
-  remedy: string;
-}>;
 
 export const okFinding = (check: DoctorCheck, text: string): Finding => ({
   check,

@@ -4,7 +4,8 @@
  * kernel).
  */
 import { mountOption, roundedTimeText } from '../../base/index.ts';
-import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
+import type { Finding } from '../../reports/index.ts';
+import { okFinding, errorFinding, warningFinding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 export type LeaseFacts = ShareFacts &

@@ -7,7 +7,8 @@ import {
   roundedTimeText,
   type ServerName,
 } from '../../base/index.ts';
-import { errorFinding, okFinding, warningFinding, type Finding } from './finding.ts';
+import type { Finding } from '../../reports/index.ts';
+import { errorFinding, okFinding, warningFinding } from './finding.ts';
 
 /** `isLowerBound`: even the largest probe did not fill the line. */
 type Speed = Readonly<{ kind: 'carries'; bytesPerSecond: number; isLowerBound: boolean }>;

@@ -6,10 +6,10 @@ import {
   parseMounts,
   roundedTimeText,
   MEMORY_BYTES_MIN,
-  type MemoryReport,
 } from '../../base/index.ts';
 import type { HealthCheck } from '../pair/index.ts';
-import { okFinding, errorFinding, warningFinding, type DoctorCheck, type Finding } from './finding.ts';
+import type { MemoryReport, Finding } from '../../reports/index.ts';
+import { okFinding, errorFinding, warningFinding, type DoctorCheck } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 /** Times to store 4 KiB. `why`: reason if they could not be measured. `isBusy`: the test could not even start. */

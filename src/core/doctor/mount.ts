@@ -3,7 +3,8 @@
  * options as the kernel shows them (fs/nfs/super.c, fs/smb/client/cifsfs.c); docs/setup/share.md.
  */
 import { mountContaining, mountOption, parseMounts, shellQuote, type MountEntry } from '../../base/index.ts';
-import { okFinding, errorFinding, warningFinding, type Finding, type Severity } from './finding.ts';
+import type { Finding } from '../../reports/index.ts';
+import { okFinding, errorFinding, warningFinding, type Severity } from './finding.ts';
 
 export type ShareKind = 'nfs' | 'smb' | 'local' | 'other';
 

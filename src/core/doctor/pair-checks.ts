@@ -1,8 +1,7 @@
 /** Evaluates the checks that need both servers of the pair, and combines the findings of both. */
-import { roundedTimeText, type ServerName } from '../../base/index.ts';
-import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
-import type { Pauses } from './pauses.ts';
-import type { FailoverEstimate } from './failover-estimates.ts';
+import { roundedTimeText } from '../../base/index.ts';
+import type { Finding, ServerFinding } from '../../reports/index.ts';
+import { okFinding, errorFinding, warningFinding } from './finding.ts';
 
 /**
  * Whether a lock held by one machine excludes the other. `free`: time until the other machine got the lock after the
@@ -69,22 +68,6 @@ export function clockFinding(aheadMs: number): Finding {
       )
     : okFinding('clocks', 'The clocks of the two servers match.');
 }
-
-/** `pair`: concerns the connection between the servers. `each`: applies to both machines. */
-export type ServerFinding = Finding & Readonly<{ on: ServerName | 'each' | 'pair' }>;
-
-export type DoctorReport = Readonly<{
-  pair: string;
-  /** The server that ran the checks. */
-  server: ServerName;
-  /** The other server has checked its machine too. */
-  isWhole: boolean;
-  isQuick: boolean;
-  findings: readonly ServerFinding[];
-  waits: readonly FailoverEstimate[];
-  /** The longest pauses of each server that has reported them. */
-  pauses?: Readonly<Partial<Record<ServerName, Pauses>>>;
-}>;
 
 /** Both servers see the same lease of the file server. */
 const isOfShare = ({ check }: Finding): boolean => check === 'lease';

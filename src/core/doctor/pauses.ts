@@ -2,16 +2,10 @@
  * Compares the longest pauses that the servers have seen with the pair's timeouts, and with the short ones. Source:
  * docs/operate/doctor.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
  */
-import { roundedTimeText, SERVERS, type ServerName } from '../../base/index.ts';
+import { roundedTimeText, SERVERS, type ServerName, PAUSE_KINDS, type PauseKind } from '../../base/index.ts';
 import { SHORT_TIMEOUTS, type PairOptions } from '../pair/index.ts';
-import { okFinding, warningFinding, type Finding } from './finding.ts';
-
-/** Causes come before their effects: a process that pauses also measures the later kinds too long. */
-export const PAUSE_KINDS = ['process', 'keeper', 'heartbeat', 'disk', 'lock'] as const;
-export type PauseKind = (typeof PAUSE_KINDS)[number];
-
-/** The longest pause of each kind within the last `watchedMs`. */
-export type Pauses = Readonly<{ watchedMs: number; longestMs: Readonly<Record<PauseKind, number>> }>;
+import type { Finding, Pauses } from '../../reports/index.ts';
+import { okFinding, warningFinding } from './finding.ts';
 
 export type Timeouts = Pick<PairOptions, keyof typeof SHORT_TIMEOUTS>;
 type LockKind = 'share' | 'witness';

@@ -1,6 +1,7 @@
 /** Evaluates what a witness reports about itself. Source: docs/operate/doctor.md. */
 import { isOlderRelease, bytesText, roundedTimeText } from '../../base/index.ts';
-import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
+import type { Finding } from '../../reports/index.ts';
+import { okFinding, errorFinding, warningFinding } from './finding.ts';
 import { toSentence } from './machine.ts';
 
 /** The answer of a witness. `storeMs`: its time to store 4 KiB; null if that was not measured, or failed. */

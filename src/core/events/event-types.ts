@@ -8,10 +8,10 @@ import {
   pluralText,
   STALL_CAUSES,
   PROBLEM_AREAS,
-  PROBLEM_CAUSES,
   RETIRED_CAUSES,
   PROBLEM_SEVERITIES,
 } from '../../base/index.ts';
+import { PROBLEM_CAUSES } from '../verdict/index.ts';
 
 export type EventField = Readonly<{
   kind: 'text' | 'number';
@@ -235,9 +235,7 @@ export const eventTypes = {
           'Its [causes](#causes-of-problems), the main one first. A condition must be true for one of them.',
           'noConsumer',
           [
-            ...Object.entries(PROBLEM_CAUSES).flatMap(([cause, { level }]) =>
-              level === 'info' ? [] : cause,
-            ),
+            ...[...PROBLEM_CAUSES].flatMap(([cause, { level }]) => (level === 'info' ? [] : cause)),
             ...RETIRED_CAUSES,
           ],
         ),

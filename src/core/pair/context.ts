@@ -2,7 +2,7 @@
  * The state machine's context: what it remembers between two facts. It consists of plain values, so a state of the
  * pair can be hashed, printed and compared.
  */
-import type { ServerName } from '../../base/index.ts';
+import type { ServerName, StateName } from '../../base/index.ts';
 import { fenceDecision } from './fence.ts';
 import type { JoinedStamps, PairEffect } from './facts.ts';
 import type { ForceRequest } from './force.ts';
@@ -20,7 +20,6 @@ import {
   type InSync,
   type Incarnation,
   type ReplicationSession,
-  type StateName,
   type StoreId,
 } from './model.ts';
 

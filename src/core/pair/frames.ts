@@ -2,7 +2,8 @@
  * The messages between the two servers on the backchannel, as plain values. `io/backchannel` transports them, and
  * the runtime sends them. Source: PROTOCOL.md §2 (Turn, Grow, Fence, Tail), §3 (broadcasts), §4, §5.
  */
-import type { ServerName, StateCapacity } from '../../base/index.ts';
+import type { ServerName, StateCapacity, StateName } from '../../base/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import type { Release, StoreFormats } from './formats.ts';
 import type { UnmetNeed } from './health.ts';
 import type {
@@ -15,12 +16,10 @@ import type {
   PairId,
   ReplicationSession,
   Stamp,
-  StateName,
   StoreId,
   StoreView,
   Version,
 } from './model.ts';
-import type { SyncReport } from './replication-report.ts';
 
 /** A change of state, as sent to the peer and shown to operators: new state, previous state and reason. */
 export type StateReport = Readonly<{

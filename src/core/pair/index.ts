@@ -31,7 +31,6 @@ export {
   type StateReport,
   type ClockReport,
 } from './frames.ts';
-export { type ReplicationReport, type SyncReport } from './replication-report.ts';
 export {
   failuresAfterShrink,
   isNoticeable,
@@ -142,7 +141,6 @@ export {
   type ReplicationSession,
   type ShareReading,
   type Stamp,
-  type StateName,
   type StoreId,
   type StoreView,
   type Version,

@@ -1,5 +1,5 @@
 /** The model of PROTOCOL.md §1 as types: stores, stamps, the record. This file contains only types and values. */
-import { assert, type Branded, type ServerName } from '../../base/index.ts';
+import { assert, type Branded, type ServerName, type StateName } from '../../base/index.ts';
 
 export type StoreId = Branded<string, 'StoreId'>;
 export type PairId = Branded<string, 'PairId'>;
@@ -128,15 +128,6 @@ export type StoreView = Readonly<{
   /** The entry that this server can't apply (rule Halt). The store then counts as not complete. */
   failedSeq?: Seq;
 }>;
-
-export type StateName =
-  | 'STOPPED'
-  | 'WAITING'
-  | 'ACTIVE_SYNC'
-  | 'PASSIVE_SYNC'
-  | 'ACTIVE'
-  | 'PASSIVE'
-  | 'STANDALONE';
 
 export const serves = (state: StateName): boolean =>
   state === 'ACTIVE' || state === 'ACTIVE_SYNC' || state === 'STANDALONE';

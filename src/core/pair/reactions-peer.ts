@@ -3,11 +3,12 @@
  * `reactions-*.ts`, these are pure functions of context and fact. They connect the rules (one file each) with the
  * machine, which determines when each applies. Source: PROTOCOL.md §2 Fence, §3.
  */
+import type { StateName } from '../../base/index.ts';
 import type { PairFact, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
 import { isJoinable, activePeerDecision, type PairContext } from './context.ts';
 import { isOfAnotherPair } from './none.ts';
-import { epoch, type Epoch, type StateName } from './model.ts';
+import { epoch, type Epoch } from './model.ts';
 
 /** Remembers everything that a fact says about the peer. Other facts change nothing. */
 export function contextUpdate(context: PairContext, fact: PairFact): Partial<PairContext> {

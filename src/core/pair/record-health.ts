@@ -2,12 +2,12 @@
  * Checks whether the record would let a server continue alone, with the conditions of rules Claim, None and Shrink,
  * and says how to fix it. Source: PROTOCOL.md §4.
  */
-import { type ServerName } from '../../base/index.ts';
+import type { ServerName, StateName } from '../../base/index.ts';
 import { conflictWithRecordSeen, mayClaim } from './claim.ts';
 import type { PairContext } from './context.ts';
 import { checkPassed, type CheckResult } from './health.ts';
 import { lockLabels, withLockLabels, type LockLocation } from './lock-labels.ts';
-import { serves, type ShareReading, type StateName, type StoreView } from './model.ts';
+import { serves, type ShareReading, type StoreView } from './model.ts';
 import { claimBasis, isForeignRecord, isOfAnotherPair, MARK_UNREADABLE, newestOf } from './none.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
 

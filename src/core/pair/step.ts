@@ -3,13 +3,14 @@
  * needs to know xstate.
  */
 import { initialTransition, transition } from 'xstate';
+import type { StateName } from '../../base/index.ts';
 import { CLAIMING } from './claim-steps.ts';
 import type { PairFact, PairEffect, TimerFact } from './facts.ts';
 import type { StateReport } from './frames.ts';
 import { STALLED } from './stall.ts';
 import { pairMachine } from './machine.ts';
 import { ownSession, peerState, type PairInput, type PairContext } from './context.ts';
-import { serves, type ReplicationSession, type StateName } from './model.ts';
+import { serves, type ReplicationSession } from './model.ts';
 
 /** The complete state of one server of the pair, as plain data that can be stored, compared and continued. */
 export type PairSnapshot = ReturnType<typeof initialTransition<typeof pairMachine>>[0];

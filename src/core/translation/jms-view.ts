@@ -1,5 +1,4 @@
 /** Describes a stored AMQP message for operators, as a JMS consumer sees it. Source: docs/clients/amqp.md. */
-import type { JmsView } from '../../base/index.ts';
 import {
   AmqpMessage,
   amqpNumber,
@@ -11,6 +10,7 @@ import {
   type AmqpValue,
 } from '../amqp/index.ts';
 import { cachedFieldsOf, Message, NO_OP_ID, type MessageContent } from '../broker/index.ts';
+import type { JmsView } from '../../reports/index.ts';
 import { addressText } from './addresses.ts';
 import { valueText } from './json.ts';
 

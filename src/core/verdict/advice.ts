@@ -1,8 +1,9 @@
 /** Sums up the verdict and the open problems as "Do now", for `lockstep`, its JSON and `status --nagios`. */
 import { countWithNoun, otherServer, type ServerName } from '../../base/index.ts';
+import type { PairVerdict } from '../../reports/index.ts';
 import { lostContactTexts } from './lost-contact.ts';
-import { assess, type PairVerdict } from './pair-verdict.ts';
-import type { ProblemStatus as Status, Statuses } from './problem-facts.ts';
+import { assess } from './pair-verdict.ts';
+import type { ProblemStatus as Status, Statuses } from './problem.ts';
 import { problemSubjects, unlistedProblems, type SubjectFacts } from './problems.ts';
 
 /** Clients that are missing after a takeover are mentioned for this long. */
@@ -49,7 +50,7 @@ const isUrgent = ({ level }: SubjectFacts): boolean => level !== 'minor';
 /** Returns a line for each subject. Many queues with the same causes share the line of the worst. */
 function linesOf(all: readonly SubjectFacts[]) {
   const keyOf = ({ main, all: facts }: SubjectFacts): string =>
-    'queue' in main.fact ? facts.map(({ fact }) => fact.cause).join() : main.subject;
+    main.area === 'queue' && main.name !== undefined ? facts.map(({ cause }) => cause).join() : main.subject;
   return all.flatMap((first) => {
     const alike = all.filter((one) => keyOf(one) === keyOf(first));
     const text = first.main.detail ?? first.main.text;
@@ -61,11 +62,12 @@ function linesOf(all: readonly SubjectFacts[]) {
 
 /** A status shows the rest in its table, except for the use of limits. */
 const BELOW_TABLE: readonly string[] = ['store', 'profile', 'directory', 'service'];
+const LIMIT_CAUSES: readonly string[] = ['limitReached', 'limitNear', 'clientMemory'];
 
 /** Returns the problems that the table of a status does not explain, each with its next step. */
 export const stepsBelowStatus = (pair: Statuses, now: number): string[] =>
   problemSubjects(pair, now)
-    .filter(({ main }) => BELOW_TABLE.includes(main.area) || 'use' in main.fact)
+    .filter(({ main }) => BELOW_TABLE.includes(main.area) || LIMIT_CAUSES.includes(main.cause))
     .map(({ main: { text, detail = text, todo } }) => `${detail} To fix that, ${todo}.`);
 
 /** Returns what to do about a pair that is not protected. */
@@ -90,7 +92,7 @@ function todoOf(input: AdviceInput, problems: readonly SubjectFacts[]): string {
   );
   const lists = [...new Set(commands)].join(' and ');
   const steps = mains.filter(({ command }) => command === undefined);
-  const salvage = steps.find(({ fact }) => fact.cause === 'missingMessages' || fact.cause === 'lostMessages');
+  const salvage = steps.find(({ cause }) => cause === 'missingMessages' || cause === 'lostMessages');
   if (verdict.word !== 'PROTECTED') {
     const todo = pairTodo(input, problems);
     const all = salvage === undefined ? todo : `${todo} Then ${salvage.todo}.`;

@@ -1,41 +1,27 @@
-/** Defines what the active server reports about a durable queue that is near its limit, and the words for it. */
-import {
-  bytesText,
-  countWithNoun,
-  durationText,
-  sourceQueueOf,
-  visibleText,
-  type ServerName,
-} from '../../base/index.ts';
+/** The problems of a durable queue that is near its limit. */
+import { bytesText, countWithNoun, durationText, sourceQueueOf, visibleText } from '../../base/index.ts';
+import type { BacklogReport } from '../../reports/index.ts';
+import { problem, problemsOf, type Wording, type PairView } from './problem.ts';
 
-export const BACKLOG_KINDS = [
-  'session',
-  'shared',
-  'subscription',
-  'queue',
-  'deadLetters',
-  'forward',
-] as const;
-export const BACKLOG_LIMITS = ['disk', 'setting'] as const;
-
-/** `name`: that of the queue or subscription, or a client ID. `clientId`: that of a durable subscription.
- * `server`: the one whose disk decides. `leftMs`: null if it is full or not growing. */
-export type BacklogReport = Readonly<{
-  kind: (typeof BACKLOG_KINDS)[number];
-  name: string;
-  clientId?: string | undefined;
-  messages: number;
-  bytes: number;
-  limit: (typeof BACKLOG_LIMITS)[number];
-  server: ServerName;
-  isFull: boolean;
-  leftMs: number | null;
-}>;
-
-export type BacklogFact = Readonly<{ cause: 'backlogFull' | 'backlogGrowing'; backlog: BacklogReport }>;
-
-export const backlogFacts = (reports: readonly BacklogReport[] = []): BacklogFact[] =>
-  reports.map((backlog) => ({ cause: backlog.isFull ? 'backlogFull' : 'backlogGrowing', backlog }));
+export const BACKLOG_PROBLEMS = problemsOf(({ active }: PairView) => active?.backlogs, {
+  backlogFull: problem({
+    area: 'queue',
+    level: 'critical',
+    holdsMessages: true,
+    label: 'a backlog has reached its share of the disk or its limit',
+    help: 'recovery#a-backlog-is-full',
+    find: (backlog) => backlog.isFull && backlog,
+    words: backlogWords,
+  }),
+  backlogGrowing: problem({
+    area: 'queue',
+    level: 'warning',
+    label: 'a backlog is approaching its share of the disk or its limit',
+    help: 'recovery#a-backlog-is-full',
+    find: (backlog) => !backlog.isFull && backlog,
+    words: backlogWords,
+  }),
+});
 
 /** A client ID can have 64 KiB. */
 const NAME_MAX = 200;
@@ -96,7 +82,7 @@ function wordsFor({ kind, name }: BacklogReport): Words {
   }
 }
 
-export function backlogWording({ backlog }: BacklogFact) {
+function backlogWords(backlog: BacklogReport): Wording {
   const { messages, bytes, limit, server, isFull, leftMs } = backlog;
   const { what, refused = 'new messages for it', todo, setting, command } = wordsFor(backlog);
   const name = backlog.kind === 'forward' ? backlog.name.replace(FORWARD, '') : backlog.name;

@@ -1,26 +1,24 @@
-/** Defines what the active server reports about XA branches that wait for their outcome, and the words for it. */
+/** The problem of XA branches that wait for their outcome, and the words for their states. */
 import { countWithNoun, durationText } from '../../base/index.ts';
+import { problem, problemsOf, type Wording, activeServer } from './problem.ts';
 
 /** A transaction manager needs milliseconds, and its recovery a minute or two. */
 const OLD_MS = 10 * 60_000;
 
-/** `heuristic`: those that an operator has decided. `oldest`: of the prepared ones, with its pair time. */
-export type BranchReport = Readonly<{
-  prepared: number;
-  heuristic: number;
-  oldest: Readonly<{ clientId: string; preparedAt: number }> | null;
-}>;
+export const BRANCH_PROBLEMS = problemsOf(activeServer, {
+  oldBranch: problem({
+    area: 'pair',
+    level: 'warning',
+    label: 'an XA branch has been prepared for ten minutes',
+    help: 'xa#decide-a-branch',
+    find: ({ xaBranches, now }) =>
+      xaBranches?.oldest && now - xaBranches.oldest.preparedAt >= OLD_MS && xaBranches.oldest,
+    words: ({ clientId, preparedAt }, { xaBranches, now }) =>
+      branchWords(xaBranches?.prepared ?? 1, clientId, now - preparedAt),
+  }),
+});
 
-export type BranchFact = Readonly<{ cause: 'oldBranch'; count: number; clientId: string; ageMs: number }>;
-
-export function* branchFacts(report: BranchReport | undefined, now: number): Generator<BranchFact> {
-  if (!report?.oldest) return;
-  const { clientId, preparedAt } = report.oldest;
-  if (now - preparedAt >= OLD_MS)
-    yield { cause: 'oldBranch', count: report.prepared, clientId, ageMs: now - preparedAt };
-}
-
-export function branchWording({ count, clientId, ageMs }: BranchFact) {
+function branchWords(count: number, clientId: string, ageMs: number): Wording {
   const subject = 'XA transactions';
   const text = `${countWithNoun(count, 'branch is', 'branches are')} prepared, ${count === 1 ? '' : 'the oldest '}for ${durationText(ageMs)}, by the client ${JSON.stringify(clientId)}. Nobody gets its messages until it has an outcome.`;
   return {

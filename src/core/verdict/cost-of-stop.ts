@@ -1,7 +1,7 @@
 /** Predicts whether clients are still served after a clean stop. Source: PROTOCOL.md §2 Claim, Relief, Shrink. */
 import { otherServer } from '../../base/index.ts';
 import { NEEDED_ALONE, serves, lackedOnlyByStandby, type UnmetNeed } from '../pair/index.ts';
-import type { ReportedStatus } from './reported-status.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 import { verdict } from './verdict.ts';
 

@@ -5,7 +5,7 @@
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { isNewer, lockLabels, type Stamp } from '../pair/index.ts';
-import type { ReportedStatus } from './reported-status.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */
 type StampSource = Readonly<{

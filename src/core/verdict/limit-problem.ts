@@ -1,23 +1,34 @@
-/** Defines what the active server reports about a limit of the whole pair, and the words for it. */
+/** The problems of a limit of the whole pair. */
 import { bytesText, countText, PAIR_LIMITS, type PairLimit } from '../../base/index.ts';
+import type { LimitReport } from '../../reports/index.ts';
+import { problem, problemsOf, type Wording, type PairView } from './problem.ts';
 
-/** `limit`: one of `PAIR_LIMITS`, or one of a later release. `holders`: those who hold most, the largest first. */
-export type LimitReport = Readonly<{
-  limit: string;
-  used: number;
-  max: number;
-  isRefusing: boolean;
-  holders: readonly Readonly<{ name: string; amount: number }>[];
-}>;
+type LimitUse = Omit<LimitReport, 'limit'> & Readonly<{ limit: PairLimit }>;
 
-export type LimitFact = Readonly<{ cause: 'limitReached' | 'limitNear'; limit: PairLimit; use: LimitReport }>;
+/** A later release may have further limits. */
+const knownLimits = ({ active }: PairView): LimitUse[] | undefined =>
+  active?.limits?.flatMap((use) =>
+    PAIR_LIMITS.flatMap((limit) => (limit === use.limit ? { ...use, limit } : [])),
+  );
 
-export function* limitFacts(reports: readonly LimitReport[] = []): Generator<LimitFact> {
-  for (const use of reports) {
-    const limit = PAIR_LIMITS.find((known) => known === use.limit);
-    if (limit !== undefined) yield { cause: use.isRefusing ? 'limitReached' : 'limitNear', limit, use };
-  }
-}
+export const LIMIT_PROBLEMS = problemsOf(knownLimits, {
+  limitReached: problem({
+    area: 'pair',
+    level: 'critical',
+    label: 'a limit of the pair has refused clients',
+    help: 'limits#limits-of-the-whole-pair',
+    find: (use) => use.isRefusing && use,
+    words: limitWords,
+  }),
+  limitNear: problem({
+    area: 'pair',
+    level: 'warning',
+    label: 'a limit of the pair is nearly reached',
+    help: 'limits#limits-of-the-whole-pair',
+    find: (use) => !use.isRefusing && use,
+    words: limitWords,
+  }),
+});
 
 /** `holder`: stands before the name of each. `atLimit`: by default, further ones are refused. */
 type Words = Readonly<{
@@ -125,7 +136,7 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
   },
 };
 
-export function limitWording({ limit, use: { used, max, isRefusing, holders } }: LimitFact) {
+function limitWords({ limit, used, max, isRefusing, holders }: LimitUse): Wording {
   const { what, isBytes, holder, atLimit = 'further ones are refused', todo, command } = WORDS[limit];
   const amountText = isBytes ? bytesText : countText;
   const isOption = limit.includes('.');

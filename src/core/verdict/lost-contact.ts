@@ -1,6 +1,6 @@
 /** Describes a loss of contact between the servers before the verdict shows it. */
 import { otherServer, type ServerName } from '../../base/index.ts';
-import type { PairVerdict } from './pair-verdict.ts';
+import type { PairVerdict } from '../../reports/index.ts';
 
 type Contact = Readonly<{
   server: ServerName;

@@ -1,6 +1,50 @@
-/** Puts into words what holds the memory of the state, and how to free it. */
-import { bytesText, countText, countWithNoun, STATE_KINDS, type StateKind } from '../../base/index.ts';
-import type { MemoryAlarmFact, MemoryFact, Wording } from './problem.ts';
+/** The problems of the active server's memory: what holds it, and how to free it. */
+import {
+  bytesText,
+  countText,
+  countWithNoun,
+  STATE_KINDS,
+  type StateKind,
+  otherServer,
+} from '../../base/index.ts';
+import type { MemoryAlarmReport, MemoryLimit, StateMemoryReport } from '../../reports/index.ts';
+import { problem, problemsOf, type Wording, activeServer, type ServerItem } from './problem.ts';
+
+export const MEMORY_PROBLEMS = problemsOf(activeServer, {
+  memoryAlarm: problem({
+    area: 'store',
+    level: 'warning',
+    label: 'the active server is nearly out of memory, so producers wait',
+    help: 'limits#the-memory-alarm',
+    find: ({ memory }) => memory?.alarm?.recent === 'pausing' && { alarm: memory.alarm, limit: memory.limit },
+    words: alarmWords,
+  }),
+  memoryDisconnects: problem({
+    area: 'store',
+    level: 'critical',
+    label: 'the active server disconnects clients to free memory',
+    help: 'limits#the-memory-alarm',
+    find: ({ memory }) =>
+      memory?.alarm?.recent === 'disconnecting' && { alarm: memory.alarm, limit: memory.limit },
+    words: alarmWords,
+  }),
+  memoryFull: problem({
+    area: 'store',
+    level: 'critical',
+    label: 'the pair refuses what would add to its state in memory',
+    help: 'limits#when-memory-runs-short',
+    find: ({ memory }) => memory?.state.level === 'full' && memory.state,
+    words: stateWords,
+  }),
+  memoryScarce: problem({
+    area: 'store',
+    level: 'warning',
+    label: 'the lasting state takes most of its memory',
+    help: 'limits#when-memory-runs-short',
+    find: ({ memory }) => memory?.state.level === 'scarce' && memory.state,
+    words: stateWords,
+  }),
+});
 
 /** Smaller kinds are not named. */
 const PART_MIN = 0.1;
@@ -44,7 +88,8 @@ const KINDS: Readonly<Record<StateKind, readonly [one: string, many: string, tod
   ],
 };
 
-export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording {
+export function stateWords(state: StateMemoryReport, { server }: ServerItem): Wording {
+  const limitedBy = state.isStandbyLimit ? otherServer(server) : server;
   const largest = state.kinds.flatMap((use) => {
     const kind = STATE_KINDS.find((known) => known === use.kind);
     return kind === undefined || use.bytes < PART_MIN * state.bytes ? [] : [{ ...use, words: KINDS[kind] }];
@@ -56,7 +101,7 @@ export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording 
   });
   const refused = 'new retained messages, sessions, subscriptions, queues and duplicate IDs';
   const outlook =
-    cause !== 'memoryFull'
+    state.level !== 'full'
       ? `At the limit, the pair will refuse ${refused}.`
       : state.kinds[0]?.kind === 'duplicateIds'
         ? 'The pair refuses new duplicate IDs. The other kinds keep at least a quarter of the limit.'
@@ -69,20 +114,20 @@ export function memoryWording({ cause, state, limitedBy }: MemoryFact): Wording 
   };
 }
 
-export function alarmWording({ cause, alarm, limit }: MemoryAlarmFact): Wording {
+function alarmWords({ alarm, limit }: Readonly<{ alarm: MemoryAlarmReport; limit: MemoryLimit }>): Wording {
   const when =
     alarm.step === 'off'
       ? 'was nearly out of memory within the last minute, so producers and new connections had to wait'
       : 'is nearly out of memory, so producers and new connections wait, and each consumer gets one message at a time';
   const disconnects =
-    cause === 'memoryDisconnects'
+    alarm.recent === 'disconnecting'
       ? ' It has disconnected the clients that held most, and their messages stay queued.'
       : '';
   return {
     subject: 'Memory alarm',
     text: `The active server ${when}.${disconnects} It uses ${bytesText(alarm.usedBytes)} of ${bytesText(limit.bytes)}, and its heap ${bytesText(alarm.heapBytes)} of ${bytesText(limit.heapBytes)}.`,
     todo:
-      cause === 'memoryDisconnects'
+      alarm.recent === 'disconnecting'
         ? 'give both servers more memory, or let the clients use smaller messages, transactions or prefetch. The log names one of them under LS_MEMORY_DISCONNECTED'
         : 'give both servers more memory, unless this was a single burst',
   };

@@ -4,9 +4,9 @@
  */
 import { asSentence, dateText, otherServer, type ServerName } from '../../base/index.ts';
 import { isNewer, isRecordForeign, isRecordLost, lockLabels, serves } from '../pair/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { syncRemedy, syncText } from './replication-text.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
-import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{
   why: string;

@@ -5,7 +5,7 @@
  */
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves, type UnmetNeed } from '../pair/index.ts';
-import type { ReportedStatus } from './reported-status.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */

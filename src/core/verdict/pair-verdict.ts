@@ -5,6 +5,7 @@
  */
 import { asSentence, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves } from '../pair/index.ts';
+import type { ReportedStatus, PairVerdict, PairCondition } from '../../reports/index.ts';
 import {
   CHECK_LOGS,
   hasForeignRecord,
@@ -22,18 +23,6 @@ import { SAFETY_SENTENCES, safetyClause, safetyOf, type Safety } from './safety-
 import { withStoreObstacle } from './store-obstacle.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
-import { type ReportedStatus } from './reported-status.ts';
-
-export type PairCondition = 'PROTECTED' | 'AT RISK' | 'ALONE' | 'CATCHING UP' | 'DOWN' | 'NO ANSWER';
-
-export type PairVerdict = Readonly<{
-  word: PairCondition;
-  /** What this means for service and messages, in a whole sentence. */
-  means: string;
-  why: string;
-  /** In whole sentences. */
-  todo: string;
-}>;
 
 /** `null`: this server is not responding, so the verdict uses what the other one knows about it. */
 type ReportedStatuses = Readonly<Record<ServerName, ReportedStatus | null>>;

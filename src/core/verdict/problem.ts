@@ -1,131 +1,36 @@
 /**
- * Defines a problem twice: as the fact that a status shows, and as the entry of the list that is derived from the facts
- * about one subject. Source: docs/operate/status.md.
+ * How a problem is declared: one row says what it is, how to find it in the statuses, what to say, and where the manual
+ * helps. `problem-types.ts` collects the rows. Source: docs/operate/status.md.
  */
-import type {
-  PROBLEM_AREAS,
-  PROBLEM_SEVERITIES,
-  ProblemCause,
-  ServerName,
-  MemoryAlarmReport,
-  MemoryLimit,
-  MemoryUse,
-  StateMemoryReport,
-} from '../../base/index.ts';
-import type { ReplicationReport, UnmetNeed } from '../pair/index.ts';
-import type { BranchFact } from './branch-report.ts';
-import type { ForwardCause, ForwardReport } from './forward-report.ts';
-import type { LimitFact } from './limit-problem.ts';
-import type { ProfileFact } from './profile-report.ts';
-import type { DropAccount, QueueCause, QueueReport } from './queue-report.ts';
-import type { LossFact } from './salvage-report.ts';
-import type { BacklogFact } from './backlog-report.ts';
-import type { SessionQueueFact } from './session-queues.ts';
-import type { UpgradeFact } from './upgrade-report.ts';
+import type { ServerName } from '../../base/index.ts';
+import type { PairVerdict, Problem, ReportedStatus, ServerStatus } from '../../reports/index.ts';
 
 export const PAIR_SUBJECT = 'The pair';
 
-type Fact<Cause extends ProblemCause, Fields> = Readonly<{ cause: Cause } & Fields>;
+/**
+ * The least serious first. `info` is only shown, and changes no check, exit code or alert. A minor problem has the
+ * severity `warning`, but `status --nagios` does not warn of it.
+ */
+export const PROBLEM_LEVELS = ['info', 'minor', 'warning', 'critical'] as const;
 
-export type CertificateReport = Readonly<{ file: string; until: number }>;
-
-export type Subject = Readonly<{ area: 'forward' | 'trigger' | 'service'; name: string }>;
-
-/** Something that would fail on the standby after a takeover. */
-export type Unready = Subject & Readonly<{ why: string }>;
-
-/** A file that differs from what the server has loaded. `why` follows its name. */
-export type ChangedFile = Readonly<{ file: string; why: string }>;
-
-/** A regular check that has thrown. `name`: what it checks. */
-export type FailedCheck = Readonly<{ name: string; why: string }>;
-
-/** A producer whose message has waited for space for some time. `queue`: null if it sends to a topic. */
-export type WaitingProducer = Readonly<{
-  clientId: string;
-  address: string;
-  queue: string | null;
-  since: number;
+export type ProblemTraits = Readonly<{
+  area: Problem['area'];
+  level: (typeof PROBLEM_LEVELS)[number];
+  holdsMessages?: true;
+  /** A few words, for the manual and for the alert about its end. */
+  label: string;
+  /** The section that helps, as `lockstep help` takes it. */
+  help: string;
 }>;
 
-/** About the pair as a whole. `isExplained`: the verdict gives this reason too. */
-export type PairFact =
-  | Fact<
-      'down' | 'noAnswer' | 'alone' | 'atRisk' | 'catchingUp',
-      { why: string; todo: string; since: number }
-    >
-  | Fact<
-      'diskFull' | 'unreachable' | 'notCommitting' | 'unmetNeed',
-      UnmetNeed & { of: ServerName; isExplained: boolean }
-    >;
-
-/** About messages that don't move, or are dropped. `now` and `since` of a forward are pair times. */
-export type MessageFact =
-  | Fact<QueueCause, { queue: QueueReport }>
-  | Fact<'producerWaits', { first: WaitingProducer; count: number }>
-  | Fact<'droppedUnnamed', { account: DropAccount }>
-  | Fact<'clientMemory', { use: MemoryUse }>
-  | Fact<'publishDenied', { clientId: string; user: string | null; topic: string; count: number }>
-  | Fact<'clientsNotRead', { clientId: string; why: string; count: number }>
-  | Fact<ForwardCause, { forward: ForwardReport; now: number }>;
-
-/** `limitedBy`: the server with less memory. */
-export type MemoryFact = Fact<
-  'memoryFull' | 'memoryScarce',
-  { state: StateMemoryReport; limitedBy: ServerName }
->;
-
-export type MemoryAlarmFact = Fact<
-  'memoryAlarm' | 'memoryDisconnects',
-  { alarm: MemoryAlarmReport; limit: MemoryLimit }
->;
-
-/** Only `server` knows of these. */
-export type ServerFact = Readonly<{ server: ServerName }> &
-  (
-    | Fact<'rivalPeer', { addresses: readonly string[] }>
-    | Fact<'ldapDown' | 'ldapLate' | 'ldapDegraded' | 'registryDown', { why: string }>
-    | Fact<'slowLine', { replication: ReplicationReport }>
-    | Fact<'slowDisk', { writeMs: number }>
-    | Fact<'frequentRepairs', { repairs: readonly number[]; now: number }>
-    | Fact<'certificateExpired' | 'certificateExpires', CertificateReport>
-    | Fact<'certificateChanged', ChangedFile>
-    | Fact<'serviceStuck' | 'serviceFailed', { name: string; why: string; since?: number | undefined }>
-    | Fact<
-        | 'folderBlocked'
-        | 'addressMissing'
-        | 'addressFailed'
-        | 'addressUnannounced'
-        | 'repositoryStopped'
-        | 'forwardUnreachable'
-        | 'serviceUnready'
-        | 'triggerUnready'
-        | 'alertUnsent'
-        | 'checkFailed',
-        { name: string; why: string }
-      >
-  );
-
-export type ProblemFact =
-  | PairFact
-  | MessageFact
-  | ServerFact
-  | LossFact
-  | ProfileFact
-  | MemoryFact
-  | MemoryAlarmFact
-  | LimitFact
-  | BranchFact
-  | SessionQueueFact
-  | BacklogFact
-  | UpgradeFact
-  | Fact<'serviceNowhere', { name: string; why: string; since: number }>
-  | Fact<'listenerMissing', { standby: ServerName; listener: string }>;
-
-/** A fact in words. `text` and `todo` need not be sentences yet. */
+/** A problem in words. `text` and `todo` need not be sentences yet. */
 export type Wording = Readonly<{
   subject: string;
   name?: string;
+  /** Present if only this server knows of the problem. */
+  server?: ServerName;
+  /** Tells the problems of one cause and subject apart: see `parseCause`. */
+  key?: string;
   text: string;
   todo: string;
   command?: string;
@@ -138,24 +43,92 @@ export type Wording = Readonly<{
   since?: number | undefined;
 }>;
 
-export type Problem = Readonly<{
-  /** Unique in the list, for example `Queue orders`. */
-  subject: string;
-  area: (typeof PROBLEM_AREAS)[number];
-  /** Of the queue, forward, service, address or repository; otherwise empty. */
-  name: string;
-  /** Null unless only this server knows of the problem. */
-  server: ServerName | null;
-  /** The main one first: see `parseCause`. */
-  causes: readonly string[];
-  severity: (typeof PROBLEM_SEVERITIES)[number];
-  since: number;
-  text: string;
-  todo: string;
-  /** The command that shows more or takes the next step. Empty if `todo` names it. */
-  command: string;
-  holdsMessages: boolean;
-}>;
+/** The last release reports less. */
+export type ProblemStatus = ReportedStatus & Partial<ServerStatus>;
+export type Statuses = Readonly<Record<ServerName, ProblemStatus | null>>;
+export type DatedVerdict = Pick<PairVerdict, 'word' | 'why' | 'todo'> & Readonly<{ since?: number }>;
 
-/** An entry of the level `info`. */
-export type Info = Pick<Problem, 'subject' | 'area' | 'causes' | 'text' | 'todo' | 'command'>;
+/** Where problems are found. */
+export type PairView = Statuses &
+  Readonly<{
+    /** Those that have answered. */
+    servers: readonly ProblemStatus[];
+    /** The standby has the same queues, but no consumers. */
+    active: ProblemStatus | undefined;
+    /** Null: the caller shows the verdict itself. */
+    verdict: DatedVerdict | null;
+    now: number;
+    /** The time by which queues and forwards are dated. The caller's clock may differ. */
+    pairTime: number;
+  }>;
+
+export type ServerItem = ProblemStatus & Readonly<{ now: number }>;
+
+/** `Item`: what it is about, for example one server or one queue. */
+type ProblemRow<Item> = ProblemTraits &
+  Readonly<{ isIn: (item: Item) => boolean; wordingsIn: (item: Item) => Wording[] }>;
+
+/** `find` returns the facts that show the problem: none, one, or a list. */
+export function problem<Item, Fact>({
+  find,
+  words,
+  ...traits
+}: ProblemTraits &
+  Readonly<{
+    find: (item: Item) => readonly Fact[] | Fact | false | null | undefined;
+    words: (fact: Fact, item: Item) => Wording;
+  }>): ProblemRow<Item> {
+  const factsIn = (item: Item): readonly Fact[] => {
+    const found = find(item);
+    if (found === undefined || found === null || found === false) return [];
+    return Array.isArray(found) ? (found as readonly Fact[]) : [found as Fact]; // No fact is a list.
+  };
+  return {
+    ...traits,
+    isIn: (item) => factsIn(item).length > 0,
+    wordingsIn: (item) => factsIn(item).map((fact) => words(fact, item)),
+  };
+}
+
+/** The second part lets the compiler infer each row's item. */
+type ProblemRows<Cause extends string, Item> = Readonly<
+  Record<Cause, ProblemTraits> & Record<string, ProblemRow<Item>>
+>;
+
+export type FoundProblem = ProblemTraits & Wording & Readonly<{ cause: string }>;
+
+/** Declares the problems of one kind of item, by their causes. If a subject has several, the first is its main cause. */
+export function problemsOf<Item, Cause extends string>(
+  itemsIn: (pair: PairView) => readonly Item[] | undefined,
+  rows: ProblemRows<Cause, NoInfer<Item>>,
+) {
+  const causes = Object.keys(rows) as Cause[]; // Its own keys.
+  return {
+    rows,
+    causesIn: (item: Item): Cause[] => causes.filter((cause) => rows[cause].isIn(item)),
+    findIn: (pair: PairView): FoundProblem[] =>
+      (itemsIn(pair) ?? []).flatMap((item) =>
+        causes.flatMap((cause) =>
+          rows[cause].wordingsIn(item).map((wording) => ({ cause, ...rows[cause], ...wording })),
+        ),
+      ),
+  };
+}
+
+/** Items for problems of the whole pair, and for those that only the active server reports. */
+export const wholePair = (pair: PairView): PairView[] => [pair];
+export const activeServer = ({ active, pairTime }: PairView): ServerItem[] =>
+  active === undefined ? [] : [{ ...active, now: pairTime }];
+
+/** Declares problems that only one server knows of. Their subjects name it. */
+export function problemsOfServer<Cause extends string>(rows: ProblemRows<Cause, ServerItem>) {
+  return {
+    rows,
+    findIn: (pair: PairView): FoundProblem[] =>
+      pair.servers.flatMap(({ server, ...status }) =>
+        problemsOf(() => [{ server, ...status, now: pair.now }], rows)
+          .findIn(pair)
+          .map((found) => ({ ...found, server, subject: `${found.subject} on the ${server}` })),
+      ),
+  };
+}

@@ -2,49 +2,50 @@
  * The list of open problems, from the statuses of both servers. The terminal, the web console, the API, the metrics and
  * alerts all read it. Source: docs/operate/status.md.
  */
+import { asSentence, countWithNoun } from '../../base/index.ts';
+import type { Info, OpenProblems, Problem } from '../../reports/index.ts';
+import { serves } from '../pair/index.ts';
+import { PROBLEM_GROUPS } from './problem-types.ts';
 import {
-  asSentence,
-  countWithNoun,
-  PROBLEM_CAUSES,
+  PAIR_SUBJECT,
   PROBLEM_LEVELS,
-  type CauseTraits,
-  type ProblemCause,
-} from '../../base/index.ts';
-import { activeIn, pairFacts, problemFacts, type DatedVerdict, type Statuses } from './problem-facts.ts';
-import { wordingOf } from './problem-words.ts';
-import { PAIR_SUBJECT, type Info, type Problem, type ProblemFact, type Wording } from './problem.ts';
+  type DatedVerdict,
+  type FoundProblem,
+  type ProblemStatus,
+  type Statuses,
+} from './problem.ts';
 
-export const FLOW_WORDS = ['MOVING', 'STUCK', 'STOPPED', 'UNKNOWN'] as const;
-
-export type OpenProblems = Readonly<{
-  /** Whether messages are moving. */
-  flow: Readonly<{ word: (typeof FLOW_WORDS)[number]; means: string }>;
-  /** The worst first. */
-  problems: readonly Problem[];
-  /** Number of queues with problems that a short status leaves out. */
-  more: number;
-  /** Absent if there are none. */
-  info?: readonly Info[] | undefined;
+/** The problems of one subject. */
+export type SubjectFacts = Readonly<{
+  main: FoundProblem;
+  all: readonly FoundProblem[];
+  level: FoundProblem['level'];
 }>;
 
-type Worded = Wording & CauseTraits & Readonly<{ fact: ProblemFact }>;
+const activeIn = ({ primary, secondary }: Statuses): ProblemStatus | undefined =>
+  [primary, secondary].find((one) => one !== null && serves(one.state)) ?? undefined;
 
-/** The facts about one subject. */
-export type SubjectFacts = Readonly<{ main: Worded; all: readonly Worded[]; level: CauseTraits['level'] }>;
+/** What holds up messages is the main cause, except that the pair's verdict stays first. */
+const isLeading = ({ area, holdsMessages }: FoundProblem): number =>
+  Number(area !== 'pair' && holdsMessages === true);
 
-const CAUSE_ORDER = new Map(Object.keys(PROBLEM_CAUSES).map((cause, n) => [cause, n]));
-const orderOf = (cause: ProblemCause): number => CAUSE_ORDER.get(cause) ?? 0;
-
-/** The subjects keep the order of their first facts. */
-function bySubject(facts: Iterable<ProblemFact>): SubjectFacts[] {
-  const subjects = new Map<string, Worded[]>();
-  for (const fact of facts) {
-    const worded = { fact, ...PROBLEM_CAUSES[fact.cause], ...wordingOf(fact) };
-    subjects.set(worded.subject, [...(subjects.get(worded.subject) ?? []), worded]);
-  }
+/** The subjects keep the order of their first problems. */
+function bySubject(
+  { primary, secondary }: Statuses,
+  verdict: DatedVerdict | null,
+  now: number,
+): SubjectFacts[] {
+  const [servers, active] = [
+    [primary, secondary].filter((one) => one !== null),
+    activeIn({ primary, secondary }),
+  ];
+  const view = { primary, secondary, servers, active, verdict, now, pairTime: active?.pairTime ?? now };
+  const subjects = new Map<string, FoundProblem[]>();
+  for (const found of PROBLEM_GROUPS.flatMap((group) => group.findIn(view)))
+    subjects.set(found.subject, [...(subjects.get(found.subject) ?? []), found]);
   return [...subjects.values()].flatMap((unsorted) => {
-    const all = unsorted.sort((a, b) => orderOf(a.fact.cause) - orderOf(b.fact.cause));
-    const level = PROBLEM_LEVELS.findLast((one) => all.some((worded) => worded.level === one)) ?? 'minor';
+    const all = unsorted.sort((a, b) => isLeading(b) - isLeading(a));
+    const level = PROBLEM_LEVELS.findLast((one) => all.some((found) => found.level === one)) ?? 'minor';
     return all.slice(0, 1).map((main) => ({ main, all, level }));
   });
 }
@@ -53,13 +54,13 @@ const isInfo = ({ level }: SubjectFacts): boolean => level === 'info';
 
 /** Returns the subjects of the problems that the verdict does not give. */
 export const problemSubjects = (pair: Statuses, now: number): SubjectFacts[] =>
-  bySubject(problemFacts(pair, now)).filter((facts) => !isInfo(facts));
+  bySubject(pair, null, now).filter((facts) => !isInfo(facts));
 
 export function openProblems(
   pair: Statuses & Readonly<{ verdict: DatedVerdict }>,
   now: number,
 ): OpenProblems {
-  const all = bySubject([...pairFacts(pair, pair.verdict, now), ...problemFacts(pair, now)]);
+  const all = bySubject(pair, pair.verdict, now);
   const [subjects, info] = [all.filter((facts) => !isInfo(facts)), all.filter(isInfo).map(entryOf)];
   const problems = subjects.map((facts) => problemOf(facts, pair, now)).sort((a, b) => rankOf(b) - rankOf(a));
   const more = unlistedProblems(pair);
@@ -71,7 +72,7 @@ function entryOf({ main, all }: SubjectFacts): Info {
   const texts = all.map((one) => (one === main ? one.text : (one.addition ?? one.text)));
   return {
     ...{ subject, area, command },
-    causes: all.map(({ fact }) => ('need' in fact ? `${fact.cause}:${fact.of}:${fact.need}` : fact.cause)),
+    causes: all.map(({ cause, key }) => (key === undefined ? cause : `${cause}:${key}`)),
     text: [...new Set(texts)]
       .filter((text) => text !== '')
       .map(asSentence)
@@ -86,7 +87,7 @@ function problemOf(facts: SubjectFacts, { primary, secondary }: Statuses, now: n
   return {
     ...entryOf(facts),
     name: main.name ?? '',
-    server: 'server' in main.fact ? main.fact.server : null,
+    server: main.server ?? null,
     severity: level === 'critical' ? level : 'warning',
     since: Math.min(...[...all.map(({ since }) => since), ...known].map((since) => since ?? now)),
     holdsMessages: all.some(({ holdsMessages }) => holdsMessages),

@@ -1,107 +1,133 @@
-/** Defines what a server reports about its profile, and the words for it. */
-import type { ServerName } from '../../base/index.ts';
-
-/** `readable`: by every user of the server's machine. */
-type UnsafeSecret = Readonly<{ key: string; kind: 'weak' | 'readable' }>;
-
-export type ProfileReport = Readonly<{
-  /** Settings that were edited in the file and not applied. */
-  edited: readonly string[];
-  /** Settings that were applied, and take effect at the next start. */
-  needRestart: readonly string[];
-  /** Settings that must be the same, with which the other server runs differently. */
-  different: readonly string[];
-  /** Why the server would not start with the file as it is now. */
-  error?: string | undefined;
-  unsafeSecrets?: readonly UnsafeSecret[] | undefined;
-  /** A change of the secret is not finished. */
-  hasOtherSecret?: boolean | undefined;
-}>;
-
-export type ProfileFact = Readonly<
-  | { cause: 'secretUnsafe'; of: ServerName; secrets: readonly UnsafeSecret[] }
-  | { cause: 'twoSecrets'; of: ServerName }
-  | { cause: 'profileError'; of: ServerName; error: string }
-  | { cause: 'profileEdited'; of: ServerName; keys: readonly string[] }
-  | { cause: 'profilesDiffer'; keys: readonly string[] }
-  | { cause: 'restartNeeded'; servers: readonly ServerName[]; keys: readonly string[] }
->;
+/** The problems of the servers' profiles, in the order in which to fix them. */
+import { otherServer } from '../../base/index.ts';
+import type { ProfileReport } from '../../reports/index.ts';
+import { problem, problemsOf, wholePair, type PairView, type Wording } from './problem.ts';
 
 const SHOWN_MAX = 3;
 
 const keysText = (keys: readonly string[]): string =>
   `${keys.slice(0, SHOWN_MAX).join(', ')}${keys.length > SHOWN_MAX ? ' and more' : ''}`;
 
-/** Returns the problems in the order in which to fix them. */
-export function profileFacts(
-  statuses: readonly (Readonly<{ server: ServerName; profile?: ProfileReport | undefined }> | null)[],
-): ProfileFact[] {
-  const reports = statuses.flatMap((one) =>
-    one?.profile === undefined ? [] : [{ server: one.server, ...one.profile }],
+const eachProfile = ({ servers }: PairView) =>
+  servers.flatMap(({ server, profile }) => (profile ? { server, ...profile } : []));
+
+export const PROFILE_PROBLEMS = problemsOf(eachProfile, {
+  secretUnsafe: problem({
+    area: 'profile',
+    level: 'critical',
+    label: 'a secret is weak, or every user can read it',
+    help: 'apply#change-the-secret',
+    find: ({ unsafeSecrets = [] }) => unsafeSecrets.length > 0,
+    words: (_, { unsafeSecrets = [], server }) => secretWords(unsafeSecrets, server),
+  }),
+  twoSecrets: problem({
+    area: 'profile',
+    level: 'warning',
+    label: 'a change of the secret is not finished',
+    help: 'apply#change-the-secret',
+    find: ({ hasOtherSecret }) => hasOtherSecret,
+    words: (_, { server }) => ({
+      subject: `Secret of the ${server}`,
+      text: `The ${server} accepts two secrets, because a change of pair.secret is not finished.`,
+      todo: 'run lockstep apply --new-secret. Or, if pair.secret is the new one, remove pair.otherSecret and run lockstep apply',
+    }),
+  }),
+  profileError: problem({
+    area: 'profile',
+    level: 'minor',
+    label: 'the server would not start with it',
+    help: 'apply#if-apply-refuses',
+    find: ({ error }) => error,
+    words: (error, { server }) => ({
+      subject: `Profile of the ${server}`,
+      text: `The ${server} would not start with its profile: ${error}.`,
+      todo: `correct the profile of the ${server}, then run lockstep apply there`,
+    }),
+  }),
+  profileEdited: problem({
+    area: 'profile',
+    level: 'minor',
+    label: 'it was edited and not applied',
+    help: 'daily#change-a-setting',
+    find: ({ error, edited }) => error === undefined && edited.length > 0,
+    words: (_, { server, edited }) => ({
+      subject: `Profile of the ${server}`,
+      text: `The profile of the ${server} was edited and not applied: ${keysText(edited)}.`,
+      todo: `run lockstep apply on the ${server}`,
+    }),
+  }),
+});
+
+export const BOTH_PROFILES_PROBLEMS = problemsOf(wholePair, {
+  profilesDiffer: problem({
+    area: 'profile',
+    level: 'minor',
+    label: 'the servers run with different settings',
+    help: 'apply#if-the-servers-differ',
+    find: (pair) => keysText(differentKeys(pair)) || null,
+    words: (keys) => ({
+      subject: 'Profiles',
+      text: `The two servers run with different settings: ${keys}.`,
+      todo: 'run lockstep apply on either server',
+    }),
+  }),
+  restartNeeded: problem({
+    area: 'profile',
+    level: 'minor',
+    label: 'new settings need a restart',
+    help: 'apply#settings-that-need-a-restart',
+    find: (pair) => keysText(restartKeys(pair)) || null,
+    words: (keys, pair) => ({
+      subject: 'New settings',
+      text: `The ${eachProfile(pair)
+        .flatMap(({ server, needRestart }) => (needRestart.length > 0 ? server : []))
+        .join(' and the ')} must be restarted for ${keys}.`,
+      todo: 'run lockstep apply --restart',
+    }),
+  }),
+  listenerMissing: problem({
+    area: 'profile',
+    level: 'minor',
+    label: "the standby's release lacks a listener",
+    help: 'upgrade#steps',
+    find: missingListener,
+    words: ({ standby, name }) => ({
+      subject: 'Listeners',
+      text: `the ${standby} has no listener ${name}, so its clients can't fail over`,
+      todo: `upgrade the ${standby}, and turn on that listener`,
+    }),
+  }),
+});
+
+function secretWords(secrets: NonNullable<ProfileReport['unsafeSecrets']>, server: string): Wording {
+  const faults = secrets.map(
+    ({ key, kind }) =>
+      `${key} is ${kind === 'weak' ? 'easy to guess' : 'readable by every user of its machine'}`,
   );
-  const facts: ProfileFact[] = [];
-  for (const { server: of, edited, error, unsafeSecrets: secrets = [], hasOtherSecret } of reports) {
-    if (secrets.length > 0) facts.push({ cause: 'secretUnsafe', of, secrets });
-    if (hasOtherSecret === true) facts.push({ cause: 'twoSecrets', of });
-    if (error !== undefined) facts.push({ cause: 'profileError', of, error });
-    else if (edited.length > 0) facts.push({ cause: 'profileEdited', of, keys: edited });
-  }
-  const waiting = reports.filter(({ needRestart }) => needRestart.length > 0);
-  const restartKeys = [...new Set(waiting.flatMap(({ needRestart }) => needRestart))];
-  // The servers differ for a moment while they are restarted one after the other.
-  const different = [...new Set(reports.flatMap((one) => one.different))].filter(
-    (key) => !restartKeys.some((one) => `${one}.`.startsWith(`${key}.`)),
-  );
-  if (different.length > 0) facts.push({ cause: 'profilesDiffer', keys: different });
-  if (waiting.length > 0)
-    facts.push({ cause: 'restartNeeded', servers: waiting.map(({ server }) => server), keys: restartKeys });
-  return facts;
+  const isReadable = secrets.some(({ kind }) => kind === 'readable');
+  return {
+    subject: `Secret of the ${server}`,
+    text: `Other machines can reach the ${server}, and ${[...new Set(faults)].join(', and ')}.`,
+    todo: `${isReadable ? 'run chmod o= on both profiles there, then ' : ''}${secrets.some(({ key }) => key.startsWith('pair.')) ? 'run lockstep apply --new-secret' : 'set a new enterprise.secret on all servers that share it'}`,
+  };
 }
 
-/** `todo`: follows "Do now". */
-export function profileWording(fact: ProfileFact): Readonly<{ subject: string; text: string; todo: string }> {
-  switch (fact.cause) {
-    case 'secretUnsafe': {
-      const faults = fact.secrets.map(
-        ({ key, kind }) =>
-          `${key} is ${kind === 'weak' ? 'easy to guess' : 'readable by every user of its machine'}`,
-      );
-      const isReadable = fact.secrets.some(({ kind }) => kind === 'readable');
-      return {
-        subject: `Secret of the ${fact.of}`,
-        text: `Other machines can reach the ${fact.of}, and ${[...new Set(faults)].join(', and ')}.`,
-        todo: `${isReadable ? 'run chmod o= on both profiles there, then ' : ''}${fact.secrets.some(({ key }) => key.startsWith('pair.')) ? 'run lockstep apply --new-secret' : 'set a new enterprise.secret on all servers that share it'}`,
-      };
-    }
-    case 'twoSecrets':
-      return {
-        subject: `Secret of the ${fact.of}`,
-        text: `The ${fact.of} accepts two secrets, because a change of pair.secret is not finished.`,
-        todo: 'run lockstep apply --new-secret. Or, if pair.secret is the new one, remove pair.otherSecret and run lockstep apply',
-      };
-    case 'profileError':
-      return {
-        subject: `Profile of the ${fact.of}`,
-        text: `The ${fact.of} would not start with its profile: ${fact.error}.`,
-        todo: `correct the profile of the ${fact.of}, then run lockstep apply there`,
-      };
-    case 'profileEdited':
-      return {
-        subject: `Profile of the ${fact.of}`,
-        text: `The profile of the ${fact.of} was edited and not applied: ${keysText(fact.keys)}.`,
-        todo: `run lockstep apply on the ${fact.of}`,
-      };
-    case 'profilesDiffer':
-      return {
-        subject: 'Profiles',
-        text: `The two servers run with different settings: ${keysText(fact.keys)}.`,
-        todo: 'run lockstep apply on either server',
-      };
-    case 'restartNeeded':
-      return {
-        subject: 'New settings',
-        text: `The ${fact.servers.join(' and the ')} must be restarted for ${keysText(fact.keys)}.`,
-        todo: 'run lockstep apply --restart',
-      };
-  }
+const restartKeys = (pair: PairView): string[] => [
+  ...new Set(eachProfile(pair).flatMap(({ needRestart }) => needRestart)),
+];
+
+/** The servers differ for a moment while they are restarted one after the other. */
+const differentKeys = (pair: PairView): string[] =>
+  [...new Set(eachProfile(pair).flatMap(({ different }) => different))].filter(
+    (key) => !restartKeys(pair).some((one) => `${one}.`.startsWith(`${key}.`)),
+  );
+
+/** The comparison of profiles skips keys that the other server's release doesn't know. */
+function missingListener(pair: PairView) {
+  const { active } = pair;
+  const standby = active && pair[otherServer(active.server)];
+  if (!standby?.listeners || eachProfile(pair).length > 0 || standby.version === active?.version) return null;
+  const names = new Set(standby.listeners.map(({ name }) => name));
+  const missing = active?.listeners?.find(({ name }) => !names.has(name));
+  return missing && { standby: standby.server, name: missing.name };
 }

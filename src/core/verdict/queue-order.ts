@@ -1,6 +1,7 @@
 /** Sorts and filters lists of queues, in the same way for the API, the terminal and the web console. */
 import { deadLetterQueueOf, matchesPattern } from '../../base/index.ts';
-import { queueRank, type QueueReport } from './queue-report.ts';
+import type { QueueReport } from '../../reports/index.ts';
+import { queueRank } from './queue-problems.ts';
 
 /** The queue with the highest value comes first. */
 const SORT_VALUES = {

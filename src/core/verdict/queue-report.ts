@@ -5,11 +5,10 @@ import {
   countWithNoun,
   isDeadLetterQueue,
   minuteText,
-  PROBLEM_CAUSES,
   shellQuote,
-  type StallCause,
 } from '../../base/index.ts';
-import { stallText, type QueueCounts, type QueueStall } from './queue-stall.ts';
+import type { QueueStall, ForwardReport, DropReport, DropAccount, QueueReport } from '../../reports/index.ts';
+import { stallText } from './queue-stall.ts';
 
 /**
  * Judges a queue's `fill`, for the list of problems and for events. It is full before 1, because the next message may not
@@ -41,73 +40,11 @@ const DROP_TEXTS = {
   selectors: 'too much work for the selectors',
 } as const;
 type DropReason = keyof typeof DROP_TEXTS;
-type AccountReason = 'abandoned' | 'deleted' | 'selectors';
-/** Only accounts and subscriptions have the last three reasons. */
-type Drops = Readonly<
-  Record<Exclude<DropReason, AccountReason>, number> & { [Reason in AccountReason]?: number | undefined }
->;
-/**
- * Since the queue was created. `purged`: deleted by operators, which needs no attention. `at`: pair time (ms) of the
- * last other drop; null if there was none.
- */
-export type DropReport = Drops & Readonly<{ purged: number; at: number | null }>;
-
-/** The drops of all temporary queues, or those of subscriptions that have ended or are not durable. */
-export type DropAccount = Readonly<{ name: string; origin: 'subscription' | 'temporary'; drops: DropReport }>;
+type Drops = Pick<DropReport, DropReason>;
 
 /** What queues and forwards have in common. */
-export type QueueFacts = Readonly<{
-  /** From 0 to 1. */
-  fill?: number | undefined;
-  drops?: DropReport | undefined;
-  deadLetterDrops?: DropReport | undefined;
-  /** When dead letters last came in a burst, if the queue has some and no backoff. */
-  burstAt?: number | undefined;
-}>;
-
-/** How the messages of a queue are moving. Only the active server knows this. */
-export type QueueFlow = Readonly<{
-  /** These three add up to the queue's messages. */
-  ready: number;
-  unacknowledged: number;
-  delayed: number;
-  /** The unacknowledged messages that prepared XA branches have locked. */
-  inDoubt: number;
-  /** The delayed messages that wait for redelivery. */
-  retrying: number;
-  /** As `oldestAt`, but a message counts only from its delivery time. Null if none is due. */
-  waitingSince: number | null;
-  consumers: number;
-  /** Since the server became active, and recently per second. */
-  totals: QueueCounts;
-  rates: QueueCounts;
-  fullInMs: number | null;
-  stall: QueueStall | null;
-}>;
-
-/** A queue that clients share. */
-export type QueueReport = QueueFacts & {
-  readonly [Key in keyof QueueFlow]?: QueueFlow[Key] | undefined;
-} & Readonly<{
-    name: string;
-    state: 'ready' | 'waits' | 'leftOver';
-    origin: 'profile' | 'operator' | 'automatic' | 'subscription';
-    /** Only with `leftOver`: the servers have different `queues`. */
-    mayBeInOtherProfile?: boolean | undefined;
-    /** A durable subscription that collects nothing, because the rules did not allow its topic. */
-    isSuspended?: boolean | undefined;
-    isPaused?: boolean | undefined;
-    /** Its messages are meant to stay, so it needs no consumer. */
-    isParked?: boolean | undefined;
-    messages: number;
-    bytes: number;
-    fill: number;
-    oldestAt: number | null;
-    readers: number;
-    deadLetters: number;
-    /** The shared queue that gets its dead letters. Such a queue has its own name here. */
-    deadLetterQueue?: string | undefined;
-  }>;
+export type QueueFacts = Pick<ForwardReport, 'fill' | 'drops' | 'deadLetterDrops'> &
+  Pick<QueueReport, 'burstAt'>;
 
 const ORIGIN_TEXTS = {
   operator: 'created by an operator',
@@ -127,87 +64,17 @@ export function queueOriginText({ origin, name }: Pick<QueueReport, 'origin' | '
 export const isQueueReportFull = ({ fill }: QueueFacts): boolean => fillLevelOf(fill) === 'full';
 
 /** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
-const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
+export const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
   origin === 'subscription' && fillLevelOf(fill) === 'half full';
 
-/** The queues that a status leaves out, and how many of them need attention if the server is active. */
-export type MoreQueues = Readonly<{ count: number; problems: number }>;
-
 /** Dropped messages are a problem for this long. */
-const RECENT_MS = 3_600_000;
+export const RECENT_MS = 3_600_000;
 
 export const hasRecentDrops = ({ drops, deadLetterDrops }: QueueFacts, now: number): boolean =>
   [drops, deadLetterDrops].some((one) => now - (one?.at ?? -Infinity) < RECENT_MS);
 
-export type QueueCause =
-  | Exclude<StallCause, 'delayed'>
-  | 'full'
-  | 'fillingUp'
-  | 'suspended'
-  | 'deadLetters'
-  | 'inOtherProfile'
-  | 'leftOver'
-  | 'dropped';
-
-/** Returns the causes of the queue's problems. `now`: pair time (ms). */
-export function queueCauses(queue: QueueReport, now: number): QueueCause[] {
-  const { state, stall, deadLetters, isSuspended, mayBeInOtherProfile } = queue;
-  const causes: QueueCause[] = [];
-  if (stall && stall.cause !== 'delayed' && isStuck(queue, now)) causes.push(stall.cause);
-  if (isQueueReportFull(queue)) causes.push('full');
-  if (isFillingUp(queue)) causes.push('fillingUp');
-  if (isSuspended === true) causes.push('suspended');
-  if (deadLetters > 0) causes.push('deadLetters');
-  if (state === 'leftOver') causes.push(mayBeInOtherProfile === true ? 'inOtherProfile' : 'leftOver');
-  if (hasRecentDrops(queue, now)) causes.push('dropped');
-  return causes;
-}
-
-/** 2: a monitor should warn. 1: the queue needs attention. `now`: pair time (ms). */
-export function queueSeverity(queue: QueueReport, now: number): 0 | 1 | 2 {
-  const causes = queueCauses(queue, now);
-  return causes.length === 0 ? 0 : causes.every((cause) => PROBLEM_CAUSES[cause].level === 'minor') ? 1 : 2;
-}
-
-/** A queue may wait for a consumer until it has this many messages, or one of this age. */
-const [WAITING_MAX, WAITING_MS_MAX] = [10_000, 300_000] as const;
-
 export const lacksConsumer = ({ cause }: QueueStall): boolean =>
   cause === 'noConsumer' || cause === 'selector';
-
-function isStuck(
-  { stall, messages, oldestAt, waitingSince = oldestAt, origin }: QueueReport,
-  now: number,
-): boolean {
-  if (!stall) return false;
-  if (!lacksConsumer(stall) || messages >= WAITING_MAX) return true;
-  // A durable subscription exists to wait for its client.
-  return origin !== 'subscription' && now - (waitingSince ?? now) >= WAITING_MS_MAX;
-}
-
-/**
- * Higher for a worse queue. Those of which a monitor warns come first, then those with a recent burst of dead letters.
- * The others are ranked by their depth, which counts 10 times if they are not moving,
- * and 100 times if they need attention.
- */
-export function queueRank(queue: QueueReport, now: number): number {
-  const { stall, messages, deadLetters, delayed = 0, retrying = 0, fill } = queue;
-  const severity = queueSeverity(queue, now);
-  const depth = Math.log10(1 + messages - delayed + retrying + deadLetters);
-  const isStalled = (stall?.cause ?? 'delayed') !== 'delayed';
-  const hasAdvice = now - (queue.burstAt ?? -Infinity) < RECENT_MS;
-  return (severity === 2 ? 100 : hasAdvice ? 50 : 2 * severity) + Number(isStalled) + depth + fill;
-}
-
-/** Returns the list as it is if it has up to `max` queues, and otherwise that many, the worst first. */
-export const worstQueues = <Q extends QueueReport>(
-  queues: readonly Q[],
-  max: number,
-  now: number,
-): readonly Q[] =>
-  queues.length <= max
-    ? queues
-    : queues.toSorted((a, b) => queueRank(b, now) - queueRank(a, now)).slice(0, max);
 
 /** For example `12 messages, the oldest since 2026-12-18 02:10; 2 consumers; 1 dead letter`. A standby knows no consumers. */
 export function queueText(queue: QueueReport, isServing = true): string {

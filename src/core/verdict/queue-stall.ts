@@ -7,6 +7,7 @@ import {
   shellQuote,
   type StallCause,
 } from '../../base/index.ts';
+import type { QueueCounts, QueueStall } from '../../reports/index.ts';
 
 /** For a column of a table. */
 export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
@@ -23,11 +24,6 @@ export const STALL_LABELS: Readonly<Record<StallCause, string>> = {
   forward: 'not forwarded',
   exclusive: 'exclusive consumer',
 };
-
-/** `why` and `todo` are the two halves of a sentence: see `stallText`. */
-export type QueueStall = Readonly<{ cause: StallCause; why: string; todo: string }>;
-
-export type QueueCounts = Readonly<Record<'received' | 'acknowledged' | 'redelivered', number>>;
 
 export type ConsumerFacts = Readonly<{
   clientId: string;

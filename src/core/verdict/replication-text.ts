@@ -1,6 +1,6 @@
 /** Describes a synchronisation, and a line that slows down producers. Source: PROTOCOL.md §2 Progress, §5. */
 import { bytesText, durationText, otherServer, pluralText, type ServerName } from '../../base/index.ts';
-import type { ReplicationReport, SyncReport } from '../pair/index.ts';
+import type { ReplicationReport, SyncReport } from '../../reports/index.ts';
 
 const rateText = (megabytes: number): string => `${bytesText(Math.round(megabytes * 1e6))}/s`;
 

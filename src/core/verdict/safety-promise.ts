@@ -1,8 +1,8 @@
 /** Decides whether a verdict may promise that nothing is lost. */
 import { isRecordForeign, isRecordLost, serves } from '../pair/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { whyOutOfDate } from './obstacle.ts';
-import type { ReportedStatus } from './reported-status.ts';
-import { lossFacts, type Losses } from './salvage-report.ts';
+import type { ProblemStatus as Status } from './problem.ts';
 import { unmetNeedsOf } from './unmet-needs.ts';
 
 /** What is known about the acknowledged messages. `short`: neither store has all of them. */
@@ -25,8 +25,6 @@ export const SAFETY_SENTENCES: Readonly<Record<Safety, string>> = {
 /** Ends a sentence about a pair that is in service. */
 export const safetyClause = (safety: Safety): string => (safety === 'safe' ? ', and nothing is lost' : '');
 
-type Status = ReportedStatus & Losses;
-
 const seesActive = ({ state, peer }: ReportedStatus): boolean =>
   serves(state) || (peer.state !== 'DEAD' && serves(peer.state));
 
@@ -43,5 +41,5 @@ function hasEverything(own: ReportedStatus): boolean {
 
 const suspectsLoss = (own: Status): boolean =>
   own.isLossPossible === true ||
-  lossFacts([own]).length > 0 ||
+  [...(own.salvage ?? []), ...(own.integrity?.lost ?? [])].length > 0 ||
   [...unmetNeedsOf(own), ...(own.peerLacks ?? [])].some(({ need }) => need === 'integrity');

@@ -1,21 +1,9 @@
 /** Judges the queues of MQTT sessions, for the list of problems and for events. Source: docs/operate/status.md. */
 import { addToTopN, bytesText, countWithNoun, minuteText } from '../../base/index.ts';
+import type { SessionQueue, SessionQueuesReport } from '../../reports/index.ts';
+import { problem, problemsOf, type Wording, type PairView } from './problem.ts';
 
 export type QueueSize = Readonly<{ waiting: number; bytes: number }>;
-
-/** `client`: the start of its ID, safe to print. `awaySince`: null while it is connected. */
-export type SessionQueue = QueueSize & Readonly<{ client: string; awaySince: number | null }>;
-
-/** `count`: the queues that are long. `longest`: a few of them. `full`: the longest queue that is full. */
-export type SessionQueuesReport = Readonly<{
-  count: number;
-  longest: readonly SessionQueue[];
-  full: SessionQueue | null;
-}>;
-
-export type SessionQueueFact =
-  | Readonly<{ cause: 'sessionQueueFull'; full: SessionQueue }>
-  | Readonly<{ cause: 'sessionQueueLong'; count: number; longest: readonly SessionQueue[] }>;
 
 /** A queue above any of these is long. They are not sorted, because only the number of passed ones counts. */
 export type QueueLevels = Readonly<Record<keyof QueueSize, readonly number[]>>;
@@ -70,19 +58,37 @@ export class SessionQueueCounter {
   }
 }
 
-export function* sessionQueueFacts(report: SessionQueuesReport | undefined): Generator<SessionQueueFact> {
-  if (report === undefined) return;
-  const { count, longest, full } = report;
-  if (count > 0) yield { cause: 'sessionQueueLong', count, longest };
-  if (full !== null) yield { cause: 'sessionQueueFull', full };
-}
+/** The problem of a backlog says more about the longest sessions. */
+const sessionQueuesIn = ({ active }: PairView): SessionQueuesReport[] =>
+  active?.sessionQueues === undefined || active.backlogs?.some(({ kind }) => kind === 'session')
+    ? []
+    : [active.sessionQueues];
 
-export const sessionQueueWording = (fact: SessionQueueFact) => ({
+export const SESSION_PROBLEMS = problemsOf(sessionQueuesIn, {
+  sessionQueueLong: problem({
+    area: 'queue',
+    level: 'info',
+    label: 'the queue of an MQTT session is long',
+    help: 'daily#find-and-disconnect-clients',
+    find: ({ count }) => count > 0,
+    words: (_, { count, longest }) =>
+      sessionWords(
+        `${countWithNoun(count, 'session has', 'sessions have')} a long queue${count > longest.length ? ', among them' : ':'} ${longest.map(queueText).join(', ')}`,
+      ),
+  }),
+  sessionQueueFull: problem({
+    area: 'queue',
+    level: 'info',
+    label: 'the queue of an MQTT session is full',
+    help: 'daily#find-and-disconnect-clients',
+    find: ({ full }) => full,
+    words: ({ client }) => sessionWords(`the queue of ${JSON.stringify(client)} is full`),
+  }),
+});
+
+const sessionWords = (text: string): Wording => ({
   subject: 'MQTT sessions',
-  text:
-    fact.cause === 'sessionQueueFull'
-      ? `the queue of ${JSON.stringify(fact.full.client)} is full`
-      : `${countWithNoun(fact.count, 'session has', 'sessions have')} a long queue${fact.count > fact.longest.length ? ', among them' : ':'} ${fact.longest.map(queueText).join(', ')}`,
+  text,
   todo: 'make sure that these clients connect and read, or end the sessions that nobody needs',
   command: 'lockstep clients list --all --sort longest',
 });

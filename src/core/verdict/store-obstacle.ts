@@ -1,7 +1,7 @@
 /** Puts a damaged store, or what keeps a full synchronisation from succeeding, first in a verdict. */
 import { asSentence, otherServer } from '../../base/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import type { Obstacle } from './obstacle.ts';
-import type { ReportedStatus } from './reported-status.ts';
 import { unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 
 type Verdict = Obstacle & Readonly<{ word: string }>;

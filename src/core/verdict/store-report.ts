@@ -1,15 +1,6 @@
 /** Defines what a server reports about damage in its store, and the words for it. Source: PROTOCOL.md §2 Repair. */
 import { countWithNoun, type ServerName } from '../../base/index.ts';
-
-/** `name`: a queue or session with its kind, for example `queue "orders"`. */
-export type DamageLoss = Readonly<{ name: string; messages: number }>;
-
-/** Times are those of the wall clock, in milliseconds. `lost`: given up, and not confirmed yet. */
-export type IntegrityReport = Readonly<{
-  wholeAt: number | null;
-  repairs: readonly number[];
-  lost: readonly DamageLoss[];
-}>;
+import type { DamageLoss } from '../../reports/index.ts';
 
 const NAMES_MAX = 5;
 /** A disk should be replaced after this many repairs within this many days. */
@@ -27,7 +18,7 @@ export function lossesText(losses: readonly DamageLoss[]): string {
 }
 
 /** Returns the number of recent repairs if the store keeps getting damaged; otherwise 0. */
-export function frequentRepairs(repairs: readonly number[], now: number): number {
+function frequentRepairs(repairs: readonly number[], now: number): number {
   const { length } = repairs.filter((at) => now - at < FAILING_DISK.days * 86_400_000);
   return length < FAILING_DISK.repairs ? 0 : length;
 }

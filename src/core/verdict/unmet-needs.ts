@@ -1,6 +1,6 @@
 /** Finds what each server is missing, in its own status or in what it has reported to the other one. */
 import { NEEDED_ALONE, type UnmetNeed } from '../pair/index.ts';
-import type { ReportedStatus } from './reported-status.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 
 export const unmetNeedsOf = ({ looks }: ReportedStatus): readonly UnmetNeed[] =>
   looks.filter(({ isMet }) => isMet === false).map(({ need, why, remedy }) => ({ need, why, remedy }));

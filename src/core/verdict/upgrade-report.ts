@@ -1,12 +1,7 @@
 /** Describes an unfinished upgrade, for the list of problems and for `lockstep store upgrade`. Source: docs/operate/upgrade.md. */
-import { asSentence, LAST_RELEASE, NEEDS_CURRENT_FORMAT, type ServerName } from '../../base/index.ts';
-
-/** `release`: that server runs an earlier release. `sync`: the pair has no standby. `hold`: that server's profile holds the step. */
-export const UPGRADE_OBSTACLES = ['release', 'sync', 'hold'] as const;
-
-export type UpgradeReport = Readonly<{ waitsFor: (typeof UPGRADE_OBSTACLES)[number]; server: ServerName }>;
-
-export type UpgradeFact = Readonly<{ cause: 'upgradeUnfinished'; upgrade: UpgradeReport }>;
+import { asSentence, LAST_RELEASE, NEEDS_CURRENT_FORMAT } from '../../base/index.ts';
+import type { UpgradeReport } from '../../reports/index.ts';
+import { problem, problemsOf, type Wording, wholePair } from './problem.ts';
 
 export function upgradeObstacleText({
   waitsFor,
@@ -34,7 +29,19 @@ export function upgradeRefusalText(upgrade: UpgradeReport): string {
   return `the stores keep their format, because ${why}. ${asSentence(todo)}`;
 }
 
-export function upgradeWording({ upgrade }: UpgradeFact) {
+export const UPGRADE_PROBLEMS = problemsOf(wholePair, {
+  // The last release reports none.
+  upgradeUnfinished: problem({
+    area: 'store',
+    level: 'info',
+    label: 'the stores still have the format of the last release',
+    help: 'upgrade#steps',
+    find: ({ active, servers }) => active?.upgrade ?? servers.find(({ upgrade }) => upgrade)?.upgrade,
+    words: upgradeWords,
+  }),
+});
+
+function upgradeWords(upgrade: UpgradeReport): Wording {
   const { why, todo } = upgradeObstacleText(upgrade);
   const missing = [
     ...(upgrade.waitsFor === 'release'

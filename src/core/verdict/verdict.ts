@@ -4,9 +4,9 @@
  */
 import { otherServer, timeOfDay, type ServerName } from '../../base/index.ts';
 import { serves, type UnmetNeed } from '../pair/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { obstacleOf, syncProgressText } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
-import type { ReportedStatus } from './reported-status.ts';
 import { firstAmong, unmetNeedsOf, unmetNeedsOfPeer } from './unmet-needs.ts';
 
 /**

@@ -5,7 +5,7 @@
  * Source: core/pair/frames.ts.
  */
 import { Packr } from 'msgpackr';
-import { SERVERS, type ServerName, type StateCapacity } from '../../base/index.ts';
+import { SERVERS, type ServerName, type StateCapacity, type StateName } from '../../base/index.ts';
 import type {
   ArbitrationRecord,
   EpochStart,
@@ -18,15 +18,14 @@ import type {
   ReplicationSession,
   ShareView,
   Stamp,
-  StateName,
   StateReport,
   StoreFormats,
   StoreId,
   StoreView,
-  SyncReport,
   BodyPosition,
   ClockReport,
 } from '../../core/pair/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import { entryFrameBytes, entryFrameFrom } from './entry-frames.ts';
 import {
   is,

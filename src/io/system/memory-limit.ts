@@ -1,8 +1,9 @@
 /** Finds how much memory this server may use, and measures how much it does. */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import type { MemoryLimit, MemorySample } from '../../base/index.ts';
+import type { MemorySample } from '../../base/index.ts';
 import { platform } from '../platform/index.ts';
+import type { MemoryLimit } from '../../reports/index.ts';
 
 /** V8's limit includes the young generation, which holds nothing lasting. Without a flag, that takes less than this part. */
 const YOUNG_PART = 0.05;

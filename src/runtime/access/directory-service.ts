@@ -6,6 +6,7 @@ import {
   type DirectoryAnswer,
   type DirectoryServerCheck,
 } from '../../ports/index.ts';
+import type { DirectoryStatus } from '../../reports/index.ts';
 import { AccountRecords, type AccountRecordsDeps } from './account-records.ts';
 import type { CachedPasswordsDeps } from './cached-passwords.ts';
 import type {
@@ -30,9 +31,6 @@ const RETRY_MS = 3_000;
 /** A standby whose login is refused tries ever more rarely, so that it does not lock the active server's account. */
 const REFUSED_MS = [PROBE_MS, 120_000, 480_000] as const;
 const REFUSED_MS_MAX = 1_800_000;
-
-/** `degraded`: some servers fail, or the checks of accounts are late (`isLate`). `why`: empty if it is up. */
-export type DirectoryStatus = Readonly<{ state: 'up' | 'degraded' | 'down'; why: string; isLate?: boolean }>;
 
 export type DirectoryServiceDeps = AccountRecordsDeps &
   Omit<CachedPasswordsDeps, 'records'> &

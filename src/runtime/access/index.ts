@@ -14,7 +14,7 @@ export {
 } from './access.ts';
 export { AccessController } from './access-controller.ts';
 export { type DirectoryAccess, type DirectoryAccount } from './directory-access.ts';
-export { DirectoryService, type DirectoryStatus } from './directory-service.ts';
+export { DirectoryService } from './directory-service.ts';
 export { HashSemaphore } from './semaphore.ts';
 export { PasswordVerifier } from './password-verifier.ts';
 export { accessErrors, describeClient } from './errors.ts';

@@ -1,8 +1,7 @@
 /** Remembers the MQTT 3.1.1 clients that were disconnected for a message that the rules deny. They can't tell why. */
 import type { Clock } from '../../base/index.ts';
 import type { Access, ClientIdentity } from '../access/index.ts';
-
-export type DeniedPublisher = Readonly<{ clientId: string; user: string | null; topic: string }>;
+import type { DeniedPublisher } from '../../reports/index.ts';
 
 const CLIENTS_MAX = 10;
 const TEXT_LENGTH_MAX = 200;

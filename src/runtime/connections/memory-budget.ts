@@ -2,8 +2,9 @@
  * The memory that the server holds for clients, and each connection's part of it. Messages and links have separate
  * limits, because links stay. Source: docs/reference/limits.md, "Memory for clients".
  */
-import { addToTopN, ALL_LINKS_BYTES_MAX, assert, type MemoryUse } from '../../base/index.ts';
+import { addToTopN, ALL_LINKS_BYTES_MAX, assert } from '../../base/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
+import type { MemoryUse } from '../../reports/index.ts';
 import type { AmqpOptions } from './jms/options.ts';
 
 const HOLDERS_LISTED_MAX = 5;

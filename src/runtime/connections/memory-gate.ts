@@ -11,9 +11,9 @@ import {
   type Log,
   type MemoryLevel,
   type StateCapacity,
-  type StateMemoryReport,
 } from '../../base/index.ts';
 import type { Broker, Op } from '../../core/broker/index.ts';
+import type { StateMemoryReport } from '../../reports/index.ts';
 import { connectionErrors } from './errors.ts';
 import { MemoryPool } from './memory-budget.ts';
 

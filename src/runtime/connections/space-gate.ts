@@ -20,7 +20,7 @@ import {
   type SpaceRequest,
 } from '../../core/broker/index.ts';
 import { kindOfAddress } from '../../core/translation/index.ts';
-import type { WaitingProducer } from '../../core/verdict/index.ts';
+import type { WaitingProducer } from '../../reports/index.ts';
 import { connectionErrors } from './errors.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 

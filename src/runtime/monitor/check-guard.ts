@@ -3,7 +3,7 @@
  * files, so it would stop both. The failure is logged, and is an open problem until the check passes again.
  */
 import { errorCode, errorText, ThrottledWarnings, type Clock, type Log } from '../../base/index.ts';
-import type { FailedCheck } from '../../core/verdict/index.ts';
+import type { FailedCheck } from '../../reports/index.ts';
 import { monitorErrors } from './errors.ts';
 
 export class CheckGuard {

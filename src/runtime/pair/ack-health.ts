@@ -1,6 +1,6 @@
 /** Evaluates the need `acknowledgements`: whether an ACTIVE server commits its entries. Source: PROTOCOL.md §4. */
 import { checkPassed, TOLERATED_MS, type CheckResult } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 
 const LINE_REMEDY = 'run lockstep doctor, which tests the line between the servers and both disks';
 const CAUSES = {

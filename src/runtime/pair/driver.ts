@@ -2,7 +2,7 @@
  * Drives the state machine: turns its effects into calls to the ports, and their results into facts, one at a
  * time. It makes no decisions. Source: PROTOCOL.md §2, §3.
  */
-import { unreachable } from '../../base/index.ts';
+import { unreachable, type StateName } from '../../base/index.ts';
 import { CLAIM_SUFFIX, FORCED_CLAIM_SUFFIX } from '../../core/broker/index.ts';
 import {
   claimId,
@@ -20,11 +20,10 @@ import {
   type JournalEnd,
   type PairFact,
   type PairEffect,
-  type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import type { Successor } from './client-activation.ts';
 import { pairStatus } from './pair-status.ts';
 import { PairView } from './pair-view.ts';

@@ -12,7 +12,7 @@ import {
   type Need,
   type PairOptions,
 } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { AckHealth } from './ack-health.ts';
 import { DISK_HANGS, type DiskHealth } from './disk-health.ts';
 import type { LockHealth } from './lock-health.ts';

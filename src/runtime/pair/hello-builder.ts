@@ -2,7 +2,7 @@
  * Builds the hello and the state report that this server sends to the other one. Source: PROTOCOL.md §2 Formats,
  * §4.
  */
-import type { Clock, Log, ServerName } from '../../base/index.ts';
+import type { Clock, Log, ServerName, StateName } from '../../base/index.ts';
 import {
   followingOf,
   contextOf,
@@ -15,7 +15,6 @@ import {
   type Incarnation,
   type KnownAddress,
   type PairSnapshot,
-  type StateName,
   type StateReport,
 } from '../../core/pair/index.ts';
 import type { Replica } from '../replication/replica.ts';

@@ -1,7 +1,7 @@
 /** Builds the status from which core/verdict derives a verdict. The server's status collector adds its history. */
 import { SERVERS } from '../../base/index.ts';
 import { isForeignRecord, withLockLabels, type ArbitrationRecord } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import type { PairView } from './pair-view.ts';
 import type { DriverDeps } from './wiring.ts';
 

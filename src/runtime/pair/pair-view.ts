@@ -2,7 +2,7 @@
  * The read-only view of the pair for the rest of the server: this server's state, and what it knows of the peer.
  * `PairDriver` extends it and keeps it up to date. Source: PROTOCOL.md §3.
  */
-import type { Clock, StateCapacity } from '../../base/index.ts';
+import type { Clock, StateCapacity, StateName } from '../../base/index.ts';
 import {
   isClaiming,
   contextOf,
@@ -15,10 +15,9 @@ import {
   type PairSnapshot,
   type Release,
   type ShrinkOutlook,
-  type StateName,
-  type SyncReport,
 } from '../../core/pair/index.ts';
 import type { Replication, UpgradePeer } from '../replication/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import type { Arbitration } from './arbitration.ts';
 import type { ClientActivation } from './client-activation.ts';
 import type { PeerLink } from './peer-link.ts';

@@ -14,7 +14,6 @@ import {
 } from '../../base/index.ts';
 import {
   covers,
-  type SyncReport,
   type NeedsReport,
   type Frame,
   type Hello,
@@ -24,6 +23,7 @@ import {
   type ClockReport,
 } from '../../core/pair/index.ts';
 import type { Channel } from '../../ports/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import { RivalDetector } from './rival-detector.ts';
 
 export type PeerLinkEvents = Readonly<{

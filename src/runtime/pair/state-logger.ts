@@ -3,14 +3,13 @@
  * forced the pair. Operators and their scripts look for these words, so they must not change. Source: PROTOCOL.md
  * §3.
  */
-import { otherServer, type Log, type LogLine, type ServerName } from '../../base/index.ts';
+import { otherServer, type Log, type LogLine, type ServerName, type StateName } from '../../base/index.ts';
 import {
   NEW_PAIR_WAITS,
   withLockLabels,
   type ArbitrationRecord,
   type LockLocation,
   type PairContext,
-  type StateName,
 } from '../../core/pair/index.ts';
 
 export class StateLogger {

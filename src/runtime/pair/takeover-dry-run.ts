@@ -14,11 +14,11 @@ import {
   type PairSnapshot,
   type PairStep,
   type ShareReading,
-  type StateName,
   type stepPair,
   type StoreView,
   type TimerFact,
 } from '../../core/pair/index.ts';
+import type { StateName } from '../../base/index.ts';
 
 export type DryRunState = Readonly<{
   snapshot: PairSnapshot;

@@ -13,9 +13,9 @@ import type {
   stepPair,
   TimerFact,
 } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
 import type { Arbiter, Channel, ClientNetwork, Gateway } from '../../ports/index.ts';
 import type { Replication } from '../replication/replication.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { Arbitration } from './arbitration.ts';
 import { ClientActivation, type ClientSide, type Successor } from './client-activation.ts';
 import { ClientNetworkMonitor } from './client-network-monitor.ts';

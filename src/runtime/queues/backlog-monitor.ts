@@ -5,8 +5,8 @@
  */
 import { addToTopN, isDeadLetterQueue, turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
 import { dropsAtShare, hasShare, storedSizeOf, type Backlog } from '../../core/broker/index.ts';
-import type { BacklogReport } from '../../core/verdict/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { BacklogReport } from '../../reports/index.ts';
 import { subscriberOf } from './client-queues.ts';
 import type { DiskShares } from './disk-shares.ts';
 import { dropMessages, dropOldestMessages } from './drop-messages.ts';

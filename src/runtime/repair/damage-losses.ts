@@ -1,7 +1,7 @@
 /** Counts the damaged messages that the pair has given up, until an operator confirms the loss. Both servers keep this. */
 import type { Op } from '../../core/broker/index.ts';
-import type { DamageLoss } from '../../core/verdict/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
+import type { DamageLoss } from '../../reports/index.ts';
 
 const NOTE = 'damage losses';
 const NAMES_MAX = 20;

@@ -1,9 +1,10 @@
 /** Words the health checks `integrity` and `copy`: what is wrong with a store, and what happens next. */
 import { otherServer, minuteText, type ServerName } from '../../base/index.ts';
 import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
-import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
+import { lossesText } from '../../core/verdict/index.ts';
 import type { IntegrityRecord } from '../../ports/index.ts';
 import type { CopyObstacle } from '../replication/index.ts';
+import type { DamageLoss } from '../../reports/index.ts';
 
 const EMERGENCY = 'see "A damaged store" in docs/EMERGENCY.md';
 const OTHER_RELEASE = 'try another release: see "A bug stops both servers" in docs/EMERGENCY.md';

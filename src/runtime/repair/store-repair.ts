@@ -13,12 +13,13 @@ import {
   serves,
   type CheckResult,
 } from '../../core/pair/index.ts';
-import { lossesText, type DamageLoss } from '../../core/verdict/index.ts';
+import { lossesText } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
 import type { ReplicatedMetadata } from '../metadata/index.ts';
 import type { PairDriver } from '../pair/index.ts';
 import { StoreCheck, type Replication } from '../replication/index.ts';
 import type { StoreCheckOptions } from '../replication/options.ts';
+import type { DamageLoss } from '../../reports/index.ts';
 import { DamageLosses } from './damage-losses.ts';
 import { InPlaceRepair } from './in-place-repair.ts';
 import { JournalCut } from './journal-cut.ts';

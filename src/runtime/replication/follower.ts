@@ -14,7 +14,6 @@ import {
   type ArbitrationRecord,
   type BodyFrame,
   type Frame,
-  type SyncReport,
   type PairFact,
   type Seq,
   type ReplicationSession,
@@ -22,6 +21,7 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries, journalStart, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import { failedCopy, type CopyAttempts } from './copy-attempts.ts';
 import type { PartialCopy } from './partial-copy.ts';
 import type { Replica } from './replica.ts';

@@ -11,7 +11,7 @@ import {
   type Release,
   type StoreFormats,
 } from '../../core/pair/index.ts';
-import type { UpgradeReport } from '../../core/verdict/index.ts';
+import type { UpgradeReport } from '../../reports/index.ts';
 import type { Replica } from './replica.ts';
 
 /** What the connected peer has announced, including its last heartbeat. `role`: null unless the two servers are in sync. */

@@ -2,15 +2,8 @@
  * The replication of the active server during one claim: the writer of its journal, the sender of the current
  * session, and what outlives a session. Source: PROTOCOL.md §2 Grow, Progress; §5.
  */
-import type {
-  ArbitrationRecord,
-  Frame,
-  PairFact,
-  ReplicationReport,
-  ReplicationSession,
-  Stamp,
-  SyncReport,
-} from '../../core/pair/index.ts';
+import type { ArbitrationRecord, Frame, PairFact, ReplicationSession, Stamp } from '../../core/pair/index.ts';
+import type { ReplicationReport, SyncReport } from '../../reports/index.ts';
 import { ClaimWriter, type ClaimSettings, type ClaimWriterDeps } from './claim-writer.ts';
 import { RateMeter } from './rate-meter.ts';
 import { ReplicationSender } from './replication-sender.ts';

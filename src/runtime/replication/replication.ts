@@ -10,9 +10,7 @@ import {
   type ArbitrationRecord,
   type Formats,
   type Frame,
-  type ReplicationReport,
   type ShrinkOutlook,
-  type SyncReport,
   type JournalEnd,
   type PairFact,
   type ProgressTimes,
@@ -26,6 +24,7 @@ import type { OpOutcome } from '../../core/broker/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
 import type { DiskSpace, Store } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
+import type { ReplicationReport, SyncReport } from '../../reports/index.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
 import type { ClaimWriter, ClaimSettings } from './claim-writer.ts';
 import { CopyAttempts } from './copy-attempts.ts';

@@ -4,7 +4,7 @@
  * §5.
  */
 import { bytesText, pluralText, type Clock, type Log } from '../../base/index.ts';
-import type { SyncReport } from '../../core/pair/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 
 type SyncPlan = Readonly<{
   kind: 'delta' | 'full';

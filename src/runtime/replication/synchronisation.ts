@@ -3,7 +3,8 @@
  * snapshot and the journal that the follower still needs, and estimates the time left. Source: PROTOCOL.md §5.
  */
 import type { Clock } from '../../base/index.ts';
-import type { Seq, SyncReport } from '../../core/pair/index.ts';
+import type { Seq } from '../../core/pair/index.ts';
+import type { SyncReport } from '../../reports/index.ts';
 import type { OutgoingSnapshot } from './outgoing-snapshot.ts';
 import { RateMeter } from './rate-meter.ts';
 import type { Replica } from './replica.ts';

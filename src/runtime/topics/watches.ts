@@ -3,7 +3,7 @@
  * so routing doesn't know it. Each has a small buffer, which its reader empties by long polling. When the buffer is
  * full, messages are only counted. Watches exist only on the active server.
  */
-import type { Cancel, MessageView } from '../../base/index.ts';
+import type { Cancel } from '../../base/index.ts';
 import {
   FilterTree,
   isInternalAddress,
@@ -12,6 +12,7 @@ import {
   type MessageContent,
 } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { MessageView } from '../../reports/index.ts';
 import { refusal, topicErrors, type TopicRefusal } from './errors.ts';
 import { filterRefusal } from './topic-refusals.ts';
 

@@ -24,9 +24,10 @@ import { backlogOf, deadLetterOwnerOf, forwardQueueName } from '../../features/f
 import { MessageMatcher, type MessageConditions } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { forwardApiErrors, queueApiErrors } from '../errors.ts';
+import { messageSchema } from '../../reports/index.ts';
 import { doneResult, endpoint, refusedResult, type AuditEntry } from './admin-endpoint.ts';
 import { conditionsIn, conditionsShape, withTerms, hasConditions } from './message-conditions.ts';
-import { LISTED_BYTES_MAX, messageSchema, messageViewOf } from './message-view.ts';
+import { LISTED_BYTES_MAX, messageViewOf } from './message-view.ts';
 
 const [COUNT_USUAL, COUNT_MAX] = [20, 500] as const;
 /** A page ends with the message with which it has read this many bytes. */

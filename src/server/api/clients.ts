@@ -21,7 +21,7 @@ import {
   timestamp,
 } from '../../admin/index.ts';
 import { hasLossMark, LOSS_MARK, type DeclaredQueueView, type Session } from '../../core/broker/index.ts';
-import { waitText, type ClientWait } from '../../core/doctor/index.ts';
+import { waitText } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
 import { searchClients, isClientSort } from '../clients/client-search.ts';
@@ -44,9 +44,8 @@ import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
 import { clientApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
 import { sessionFlowOf } from '../queues/session-flow.ts';
-import { sessionFlowSchema } from './queue-flow-schema.ts';
+import { type ClientWait, sessionFlowSchema, powerCutWait, waitSummary } from '../../reports/index.ts';
 import { amqpDetails, amqpDetailsOf } from './amqp-details.ts';
-import { powerCutWait, waitSummary } from './client-waits.ts';
 import { endpoint, refusedResult } from './admin-endpoint.ts';
 import { flowSchema, TRAFFIC_SORTS_TEXT, trafficSchema } from './traffic-schema.ts';
 import { refuseIfPrepared } from './transactions.ts';

@@ -20,55 +20,16 @@ import { serves } from '../../core/pair/index.ts';
 import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { queueNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
+import { declaredQueueSchema } from '../../reports/index.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
 import { endpoint } from './admin-endpoint.ts';
-import { fillSchema, queueFacts, queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
+import { queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
 import { queueSettingsOf, queueSettingsShape } from './queue-settings.ts';
 import { queueClientsOf, queueClientsSchema } from './queue-clients.ts';
-import { queueFlowFields } from './queue-flow-schema.ts';
 import { seesPreviews, seesQueue } from './visibility.ts';
 
 /** Maximum number of readers in one answer. */
 const READERS_MAX = 100;
-
-export const declaredQueueSchema = z.object({
-  name: z.string(),
-  state: z
-    .enum(['ready', 'waits', 'leftOver'])
-    .describe('waits: in the profile, and about to be declared. leftOver: it is no longer in any profile.'),
-  origin: z
-    .enum(['profile', 'operator', 'automatic', 'subscription'])
-    .describe(
-      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client.",
-    ),
-  mayBeInOtherProfile: z
-    .boolean()
-    .optional()
-    .describe('With leftOver: the servers have different `queues`, so the other one may still have it.'),
-  isSuspended: z
-    .boolean()
-    .optional()
-    .describe(
-      'A durable subscription that keeps its messages but collects none, because the rules did not allow its topic.',
-    ),
-  isPaused: z.boolean().optional().describe('An operator has paused delivery.'),
-  isParked: z.boolean().optional().describe('Its messages are meant to stay, so it needs no consumer.'),
-  messages: z.number(),
-  bytes: z.number(),
-  fill: fillSchema,
-  oldestAt: timestamp.nullable().describe('When the oldest message arrived.'),
-  readers: z.number().describe('Number of connected clients that read the queue.'),
-  deadLetters: z.number().describe('Those in `DLQ.<name>`. For a shared dead-letter queue, its messages.'),
-  deadLetterQueue: z
-    .string()
-    .optional()
-    .describe('The shared queue that gets its dead letters. Such a queue has its own name here.'),
-  ...queueFacts,
-  burstAt: timestamp
-    .optional()
-    .describe('When dead letters last came in a burst, if the queue has some and no backoff.'),
-  ...queueFlowFields,
-});
 
 const details = z.object({
   ...queueSettingsShape,

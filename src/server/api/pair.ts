@@ -7,75 +7,27 @@ import {
   serverNameSchema,
   timestamp,
   permissionsShape,
-  listOf,
 } from '../../admin/index.ts';
-import { PROBLEM_AREAS, PROBLEM_SEVERITIES } from '../../base/index.ts';
 import { withoutSearchTexts } from '../../core/events/index.ts';
-import { FLOW_WORDS, openProblems } from '../../core/verdict/index.ts';
+import { openProblems } from '../../core/verdict/index.ts';
 import { otherPageOf, ownPageOf } from '../web-addresses.ts';
+import { openProblemsSchema, pairSchema } from '../../reports/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { statusEndpoint } from './status.ts';
 import { seesPreviews } from './visibility.ts';
-
-const status = statusEndpoint.responseSchema.nullable().describe('Null: that server is not responding.');
-
-const problem = z.object({
-  subject: z.string().describe('Unique in the list.'),
-  area: z.enum(PROBLEM_AREAS),
-  name: z.string().describe('Of the queue, forward, service, address or repository; otherwise empty.'),
-  server: serverNameSchema.nullable().describe('Null unless it concerns only this server.'),
-  causes: listOf(z.string()).describe('Its causes, the main one first.'),
-  severity: z.enum(PROBLEM_SEVERITIES),
-  since: timestamp,
-  text: z.string(),
-  todo: z.string(),
-  command: z.string().describe('Shows more, or takes the next step. May be empty.'),
-  holdsMessages: z.boolean(),
-});
-
-const problemsShape = {
-  flow: z.object({ word: z.enum(FLOW_WORDS), means: z.string() }),
-  problems: listOf(problem).describe('The worst first, with up to 100 queues.'),
-  more: z.number().describe('Number of further queues with a problem.'),
-  info: listOf(
-    problem.pick({ subject: true, area: true, causes: true, text: true, todo: true, command: true }),
-  )
-    .optional()
-    .describe('The entries of the level `info`. Absent if there are none.'),
-};
 
 export const pairEndpoint = endpoint({
   role: 'look',
   meaning:
     'Returns the state of the pair in one word, with the reason and the next step, and the status of both servers.',
-  responseSchema: z.object({
-    at: timestamp,
-    from: serverNameSchema,
-    name: z.string(),
-    verdict: z.object({
-      word: z.enum(['PROTECTED', 'AT RISK', 'ALONE', 'CATCHING UP', 'DOWN', 'NO ANSWER']),
-      means: z.string(),
-      why: z.string(),
-      todo: z.string(),
-      since: timestamp,
-    }),
-    primary: status,
-    secondary: status,
-    otherPage: z.string().nullable().describe("Address of the other server's web console."),
-    open: z
-      .object({ ...problemsShape, todo: z.string().describe('The next step if the pair is not protected.') })
-      .describe('The open problems.'),
-  }),
+  responseSchema: pairSchema,
   handle: ({ statusFeed }) => statusFeed.complete(),
 });
 
 export const problemsEndpoint = endpoint({
   role: 'look',
   meaning: 'Returns whether the pair is protected, whether messages are moving, and the open problems.',
-  responseSchema: z.object({
-    verdict: pairEndpoint.responseSchema.shape.verdict,
-    ...problemsShape,
-  }),
+  responseSchema: z.object({ verdict: pairSchema.shape.verdict, ...openProblemsSchema.shape }),
   handle: async ({ statusFeed }) => {
     const pair = await statusFeed.current();
     return { verdict: pair.verdict, ...openProblems(pair, pair.at) };
@@ -108,7 +60,7 @@ export const whoamiEndpoint = endpoint({
     state: z.string(),
     otherState: z.string(),
     pairTime: timestamp,
-    otherPage: pairEndpoint.responseSchema.shape.otherPage,
+    otherPage: pairSchema.shape.otherPage,
   }),
   handle: ({ profile, pair, queueMeter }, _, { principal: { name, role, grants } }) => ({
     ...{ name, role, grants },

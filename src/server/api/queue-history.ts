@@ -4,8 +4,8 @@ import { AdminError, adminErrors, listOf, timestamp } from '../../admin/index.ts
 import { serves } from '../../core/pair/index.ts';
 import { HISTORY_RANGES } from '../queues/queue-history.ts';
 import { queueNamed } from '../queues/shared-subscriptions.ts';
+import { queueCounts } from '../../reports/index.ts';
 import { endpoint } from './admin-endpoint.ts';
-import { queueCounts } from './queue-flow-schema.ts';
 import { seesQueue } from './visibility.ts';
 
 export const queueHistoryEndpoint = endpoint({

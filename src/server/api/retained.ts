@@ -13,9 +13,10 @@ import type { MessageTally } from '../../runtime/queues/index.ts';
 import { branchRefusal, filterRefusal, topicErrors } from '../../runtime/topics/index.ts';
 import { unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
+import { messageSchema } from '../../reports/index.ts';
 import { doneResult, endpoint, failedResult, recordCommand } from './admin-endpoint.ts';
 import { asksForTask, runMessageCommand, TASK_QUERY, type CommandWork } from './message-command.ts';
-import { messageSchema, messageViewOf, quotedTopic } from './message-view.ts';
+import { messageViewOf, quotedTopic } from './message-view.ts';
 import { taskIdSchema } from './queue-command-schema.ts';
 
 const TOPICS_MAX = 100;

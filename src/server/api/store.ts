@@ -1,23 +1,12 @@
 /** Checks this server's store, and takes an operator's decisions about damage. Source: PROTOCOL.md §2 Repair. */
 import * as z from 'zod';
-import { listOf, resultSchema } from '../../admin/index.ts';
-import { lossesText, lostMessages, type IntegrityReport } from '../../core/verdict/index.ts';
+import { resultSchema } from '../../admin/index.ts';
+import { lossesText, lostMessages } from '../../core/verdict/index.ts';
 import { CHECK_RESULTS } from '../../runtime/replication/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
+import { type IntegrityReport, lossesSchema } from '../../reports/index.ts';
 import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
-
-const lossesSchema = listOf(
-  z.object({ name: z.string().describe('A queue or session, with its kind.'), messages: z.number() }),
-);
-
-export const integritySchema = z.object({
-  wholeAt: z.number().nullable().describe('When a check last found the store whole; null if none has.'),
-  repairs: listOf(z.number()).describe(
-    "When a damaged store was last replaced by a copy of the other server's.",
-  ),
-  lost: lossesSchema.describe('Damaged messages that were given up, until an operator confirms the loss.'),
-});
 
 export function integrityReportOf({ replication, repair }: ServerContext): IntegrityReport {
   const { wholeAt, repairs } = replication.replica.integrity.record;

@@ -10,8 +10,9 @@ import {
   worseForClients,
   type UnmetNeed,
 } from '../../core/pair/index.ts';
-import { assess, type ReportedStatus } from '../../core/verdict/index.ts';
+import { assess } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import { doneResult, endpoint, reasonSchema, refusedInThisState } from './admin-endpoint.ts';
 
 const responseSchema = resultSchema({

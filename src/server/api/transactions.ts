@@ -12,10 +12,11 @@ import {
   type UnresolvedBranch,
 } from '../../core/broker/index.ts';
 import { xidFrom } from '../../core/openwire/index.ts';
-import { BRANCH_STATE_TEXTS, BRANCH_STATES, type BranchReport } from '../../core/verdict/index.ts';
+import { BRANCH_STATE_TEXTS, BRANCH_STATES } from '../../core/verdict/index.ts';
 import { commit, unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { transactionErrors } from '../errors.ts';
+import type { BranchReport } from '../../reports/index.ts';
 import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
 
 /** Of branches, and of the destinations and message numbers of one. */

@@ -1,21 +1,13 @@
 /** Reports an unfinished upgrade, and takes its last step. Source: PROTOCOL.md §2 Formats. */
 import * as z from 'zod';
 import { resultSchema } from '../../admin/index.ts';
-import { otherServer, SERVERS } from '../../base/index.ts';
+import { otherServer } from '../../base/index.ts';
 import { isVirgin } from '../../core/pair/index.ts';
-import { UPGRADE_OBSTACLES, upgradeRefusalText, type UpgradeReport } from '../../core/verdict/index.ts';
+import { upgradeRefusalText } from '../../core/verdict/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
+import type { UpgradeReport } from '../../reports/index.ts';
 import { doneResult, endpoint, refusedResult } from './admin-endpoint.ts';
-
-export const upgradeSchema = z.object({
-  waitsFor: z
-    .enum(UPGRADE_OBSTACLES)
-    .describe(
-      'release: `server` runs an earlier release. sync: the pair has no standby. hold: `server` has `store.keepCompatibleWith`.',
-    ),
-  server: z.enum(SERVERS),
-});
 
 /** Returns null if the pair is current, or about to be. An empty store belongs to no pair yet. */
 export function upgradeReportOf({ replication, pair, profile }: ServerContext): UpgradeReport | null {

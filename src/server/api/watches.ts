@@ -2,8 +2,9 @@
 import * as z from 'zod';
 import { CLIENT_BYTES_MAX, listOf, resultSchema } from '../../admin/index.ts';
 import { WATCH_LIMITS } from '../../runtime/topics/index.ts';
+import { messageSchema } from '../../reports/index.ts';
 import { doneResult, endpoint } from './admin-endpoint.ts';
-import { messageSchema, messageViewOf, quotedTopic } from './message-view.ts';
+import { messageViewOf, quotedTopic } from './message-view.ts';
 
 const PAYLOAD_BYTES = 64 * 1024;
 

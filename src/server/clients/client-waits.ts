@@ -3,20 +3,13 @@
  * a million clients, so a summary checks only some in each turn of the event loop.
  */
 import { otherServer, turnsOf, type Clock, type SlicedWork } from '../../base/index.ts';
-import {
-  clientWait,
-  powerCutMs,
-  toSentence,
-  WaitCounts,
-  type ClientWait,
-  type WaitingPair,
-  type WaitSummary,
-} from '../../core/doctor/index.ts';
+import { clientWait, powerCutMs, toSentence, WaitCounts, type WaitingPair } from '../../core/doctor/index.ts';
 import { plainAddress } from '../../io/net/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import type { Connection, Connections } from '../../runtime/connections/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import type { ClientWait, WaitSummary } from '../../reports/index.ts';
 
 const SUBJECT = 'can-reset';
 const RESPONSE_MS_MAX = 3_000;

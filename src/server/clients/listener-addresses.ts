@@ -1,9 +1,9 @@
 /** Lists the addresses at which devices reach the listeners of both servers. */
 import { isIP } from 'node:net';
-import type { ListenerAddresses } from '../../admin/index.ts';
 import { LISTENER_KINDS } from '../../base/index.ts';
 import { enabledListeners, isWebSocket, plainAddress } from '../../io/net/index.ts';
 import { hostAndPortText, type Profile } from '../../profile/index.ts';
+import type { ListenerAddresses } from '../../reports/index.ts';
 import { accepts } from './address-monitor.ts';
 import { peerReference } from './peer-reference.ts';
 

@@ -1,20 +1,14 @@
 /** Checks the LDAP directory from this machine. It uses connections of its own, so no server needs to be running. */
 import { pluralText, LISTENER_KINDS } from '../../base/index.ts';
 import { directoryGroupKeys, groupKey, shortGroupName, type AccessState } from '../../core/access/index.ts';
-import {
-  daysLeft,
-  errorFinding,
-  okFinding,
-  toSentence,
-  warningFinding,
-  type Finding,
-} from '../../core/doctor/index.ts';
+import { daysLeft, errorFinding, okFinding, toSentence, warningFinding } from '../../core/doctor/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import { enabledListeners } from '../../io/net/index.ts';
 import { SystemClock } from '../../io/system/index.ts';
 import type { DirectoryFailure, DirectoryServerCheck } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { operatorGroups } from '../operators/directory-operators.ts';
+import type { Finding } from '../../reports/index.ts';
 
 /** The other server waits for these checks. */
 const TIMEOUT_MS_MAX = 10_000;

@@ -3,14 +3,8 @@
  * docs/operate/doctor.md.
  */
 import { dirname } from 'node:path';
-import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import {
-  LAST_RELEASE,
-  otherServer,
-  type Clock,
-  type ServerName,
-  type MemoryReport,
-} from '../../base/index.ts';
+import { AdminError } from '../../admin/index.ts';
+import { LAST_RELEASE, otherServer, type Clock, type ServerName } from '../../base/index.ts';
 import {
   caKeyFinding,
   clockFinding,
@@ -26,12 +20,8 @@ import {
   estimateFailovers,
   type CaKeyState,
   type CertificateExpiry,
-  type DoctorReport,
-  type Finding,
   type LineTestResult,
   type LockTestResult,
-  type Pauses,
-  type ServerFinding,
 } from '../../core/doctor/index.ts';
 import type { AccessState } from '../../core/access/index.ts';
 import type { HealthCheck } from '../../core/pair/index.ts';
@@ -47,8 +37,16 @@ import {
   type EffectiveValues,
 } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
-import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { comparableValues } from '../settings/last-release.ts';
+import type {
+  ServerStatus,
+  MemoryReport,
+  DoctorReport,
+  Finding,
+  Pauses,
+  ServerFinding,
+  FloatingAddressStatus,
+} from '../../reports/index.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LineTest } from './line-test.ts';

@@ -1,14 +1,8 @@
 /** Checks that this server can take the floating addresses, and reset the dead connections to them. */
-import {
-  okFinding,
-  errorFinding,
-  toSentence,
-  warningFinding,
-  type Finding,
-} from '../../core/doctor/index.ts';
+import { okFinding, errorFinding, toSentence, warningFinding } from '../../core/doctor/index.ts';
 import { whyNoTickleAcks } from '../../io/net/index.ts';
 import { readFile } from '../../io/side-process/index.ts';
-import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
+import type { Finding, FloatingAddressStatus } from '../../reports/index.ts';
 
 const TCP_LOOSE = '/proc/sys/net/netfilter/nf_conntrack_tcp_loose';
 const LOOSEN = 'Run sysctl net.netfilter.nf_conntrack_tcp_loose=1, and make the setting permanent.';

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { dirname } from 'node:path';
-import { errorCode, type Log, type MemoryReport } from '../../base/index.ts';
+import { errorCode, type Log } from '../../base/index.ts';
 import {
   certificateFinding,
   diskFindings,
@@ -21,7 +21,6 @@ import {
   shareMount,
   shareLatencyFinding,
   type CertificateExpiry,
-  type Finding,
   type LeaseFacts,
   type ShareKind,
   type SyncLatency,
@@ -37,7 +36,7 @@ import { openFiles, SystemClock } from '../../io/system/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { gatewayAt } from '../clients/client-network.ts';
 import { createClientListeners } from '../clients/listeners.ts';
-import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
+import type { MemoryReport, Finding, FloatingAddressStatus } from '../../reports/index.ts';
 import { checkDirectory } from './directory-checks.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
 import { probeFindings, type ProbeScope } from './probe-checks.ts';

@@ -3,16 +3,11 @@
  * keeper, the other server's heartbeats, its disk, and the share or the witness. Source:
  * docs/operate/doctor.md, "Timeouts".
  */
-import type { Cancel, Clock } from '../../base/index.ts';
-import {
-  PAUSE_KINDS,
-  toleratedPauses,
-  type PauseKind,
-  type Pauses,
-  type Timeouts,
-} from '../../core/doctor/index.ts';
-import type { Frame, Hello, StateName } from '../../core/pair/index.ts';
+import { type Cancel, type Clock, PAUSE_KINDS, type PauseKind, type StateName } from '../../base/index.ts';
+import { toleratedPauses, type Timeouts } from '../../core/doctor/index.ts';
+import type { Frame, Hello } from '../../core/pair/index.ts';
 import type { Channel } from '../../ports/index.ts';
+import type { Pauses } from '../../reports/index.ts';
 
 export type PauseMonitorDeps = Readonly<{
   profile: Readonly<{ timing: Timeouts; lock: Readonly<{ kind: 'share' | 'witness' }> }>;

@@ -1,7 +1,8 @@
 /** Runs the standby's probes of forwards, triggers and services once, on whichever server is examined. */
-import { errorFinding, okFinding, warningFinding, type Finding } from '../../core/doctor/index.ts';
+import { errorFinding, okFinding, warningFinding } from '../../core/doctor/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { probesOf, runProbe, type Probe } from '../readiness/index.ts';
+import type { Finding } from '../../reports/index.ts';
 
 /** `files`: those of forwards. `forwards`: also their other systems. `all`: needs the server's user and permissions. */
 export type ProbeScope = 'files' | 'forwards' | 'all';

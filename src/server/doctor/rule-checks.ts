@@ -11,10 +11,11 @@ import {
   userWarning,
   type Rule,
 } from '../../core/access/index.ts';
-import { warningFinding, type Finding } from '../../core/doctor/index.ts';
+import { warningFinding } from '../../core/doctor/index.ts';
 import { LdapDirectory } from '../../io/ldap/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import type { Finding } from '../../reports/index.ts';
 import { refusedConsumers } from './refused-consumers.ts';
 
 type Deps = Pick<ServerCore, 'broker' | 'amqp' | 'access'> & Readonly<{ profile: Profile; clock: Clock }>;

@@ -3,15 +3,10 @@
  * each finding once. Writes nothing to the share. Other checks that run all the time have their own reports.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
-import {
-  certificateFinding,
-  daysLeft,
-  type CertificateExpiry,
-  type DoctorCheck,
-  type Finding,
-} from '../../core/doctor/index.ts';
+import { certificateFinding, daysLeft, type CertificateExpiry } from '../../core/doctor/index.ts';
 import type { EventPayload, PairEvent } from '../../core/events/index.ts';
 import type { CheckGuard } from '../../runtime/monitor/index.ts';
+import type { Finding } from '../../reports/index.ts';
 
 export type ScheduledChecksDeps = Readonly<{
   /** Runs the quick checks of this machine. */
@@ -30,7 +25,7 @@ const FIRST_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const HOURS = 24;
 /** Checks that have their own log lines and events. */
-const REPORTED_ELSEWHERE: readonly DoctorCheck[] = ['files', 'certificates'];
+const REPORTED_ELSEWHERE: readonly string[] = ['files', 'certificates'];
 /** Days before the expiry on which a certificate is reported; 0 is the expiry itself. */
 const STAGES = [0, 3, 14, 30] as const;
 

@@ -1,7 +1,8 @@
 /** Checks the witness by requesting its status, connecting in the same way as this server's lock keeper. */
-import { witnessFindings, type Finding } from '../../core/doctor/index.ts';
+import { witnessFindings } from '../../core/doctor/index.ts';
 import { requestWitnessInfo, machineId, witnessKeys } from '../../io/witness-client/index.ts';
 import { isLoopbackHost, version, witnessAddress, type Profile } from '../../profile/index.ts';
+import type { Finding } from '../../reports/index.ts';
 
 const QUICK_MS = 800;
 const TIMEOUT_MS = 5_000;

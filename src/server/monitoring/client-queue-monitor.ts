@@ -10,9 +10,7 @@ import {
   sessionQueueLevels,
   levelsPassed,
   type QueueLevels,
-  type SessionQueuesReport,
   type QueueSize,
-  type SessionQueue,
 } from '../../core/verdict/index.ts';
 import { triggerThresholds } from '../../features/alerts/core/index.ts';
 import type { Triggers } from '../../features/alerts/options.ts';
@@ -22,6 +20,7 @@ import {
   type ConditionMonitorDeps,
   type Report,
 } from '../../runtime/monitor/index.ts';
+import type { SessionQueuesReport, SessionQueue } from '../../reports/index.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
 /**

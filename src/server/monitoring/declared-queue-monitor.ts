@@ -4,7 +4,7 @@
  */
 import type { SlicedWork } from '../../base/index.ts';
 import { endsCondition, type EventFields } from '../../core/events/index.ts';
-import { fillLevelOf, type QueueReport } from '../../core/verdict/index.ts';
+import { fillLevelOf } from '../../core/verdict/index.ts';
 import { meetsConditions, watchesQueues } from '../../features/alerts/core/index.ts';
 import type { Trigger, Triggers } from '../../features/alerts/options.ts';
 import {
@@ -13,6 +13,7 @@ import {
   type ConditionMonitorDeps,
   type Report,
 } from '../../runtime/monitor/index.ts';
+import type { QueueReport } from '../../reports/index.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 
 /** Maximum number of queues that are reported for one trigger at a time. The others follow when these recover. */

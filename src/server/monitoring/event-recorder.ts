@@ -1,7 +1,7 @@
 /**
  * Records changes of the pair as events, as seen by this server. A condition that comes and goes is recorded once.
  */
-import { pairVerdict, type PairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
+import { pairVerdict } from '../../core/verdict/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
 import {
   eventTypes,
@@ -12,6 +12,7 @@ import {
   type PairEvent,
 } from '../../core/events/index.ts';
 import { serves } from '../../core/pair/index.ts';
+import type { PairVerdict, ReportedStatus } from '../../reports/index.ts';
 
 /** A new verdict must last this long, so that a takeover or a short synchronisation does not count as a change. */
 const VERDICT_MS = 1_000;

@@ -1,7 +1,7 @@
 /** Finds the limits of the whole pair that are nearly reached, or that have refused a client. */
 import { addToTopN, PAIR_LIMITS, type Clock, type PairLimit, type SlicedWork } from '../../base/index.ts';
-import type { LimitReport } from '../../core/verdict/index.ts';
 import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
+import type { LimitReport } from '../../reports/index.ts';
 import { LIMIT_USES, type LimitSources, type Share } from './limit-uses.ts';
 
 const [FIRST_MS, CHECK_MS] = [1_000, 5_000] as const;

@@ -9,12 +9,11 @@ import {
   type Cancel,
   type Clock,
   type Log,
-  type MemoryAlarmReport,
-  type MemoryLimit,
   type MemorySample,
 } from '../../base/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
 import { PROGRAM } from '../memory-plan.ts';
+import type { MemoryAlarmReport, MemoryLimit } from '../../reports/index.ts';
 
 /** In parts of the limit, for the process and for the heap. V8 collects a full heap by itself. */
 const FILL = { clear: 0.75, raise: 0.85, disconnect: 0.92 } as const;

@@ -2,9 +2,9 @@
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../base/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
 import { lookup } from '../../io/side-process/index.ts';
 import { witnessAddress, type Profile } from '../../profile/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 
 /** The timeout of a lookup, and the pause before the next. */
 const LOOKUP_MS = 2_000;

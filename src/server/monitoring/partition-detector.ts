@@ -5,7 +5,7 @@
  */
 import { otherServer } from '../../base/index.ts';
 import { CHECK_INTERVAL_MS, serves, type Mark, type PairOptions } from '../../core/pair/index.ts';
-import type { ReportedStatus } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 
 /**
  * One check of the share may fail, and one write of the mark may be late. With the default timing, a holder that has

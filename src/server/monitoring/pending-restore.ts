@@ -1,6 +1,6 @@
 /** Follows a restore until an operator has forced this server to be active, or the other server has undone it. */
-import { dateText, otherServer, type Log, type ServerName } from '../../base/index.ts';
-import { serves, type StateName, type StoreView } from '../../core/pair/index.ts';
+import { dateText, otherServer, type Log, type ServerName, type StateName } from '../../base/index.ts';
+import { serves, type StoreView } from '../../core/pair/index.ts';
 import { restoreAdvice } from '../../core/verdict/index.ts';
 import { readRestoreNote, removeRestoreNote, type RestoreNote } from '../../rescue/index.ts';
 import { restoreErrors } from '../errors.ts';

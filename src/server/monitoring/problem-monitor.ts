@@ -2,10 +2,11 @@
  * Follows the list of open problems: it notes when each started, and passes its causes and its end to the triggers. It
  * runs on both servers, so the start times survive a takeover.
  */
-import { isServing, type ServerStatus } from '../../admin/index.ts';
+import { isServing } from '../../admin/index.ts';
 import { countWithNoun, type SlicedWork } from '../../base/index.ts';
-import { openProblems, type OpenProblems, type Problem } from '../../core/verdict/index.ts';
+import { openProblems } from '../../core/verdict/index.ts';
 import { Monitor, POLL_MS, type MonitorDeps } from '../../runtime/monitor/index.ts';
+import type { ServerStatus, OpenProblems, Problem } from '../../reports/index.ts';
 import { SETTLING_MS } from './declared-queue-monitor.ts';
 import { EVENT_STEPS, type EventRecorder } from './event-recorder.ts';
 

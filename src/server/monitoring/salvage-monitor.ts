@@ -4,28 +4,21 @@
  * the report survives the loss of either machine. Source: PROTOCOL.md §2 Tail.
  */
 import * as z from 'zod';
-import { serverNameSchema, type ApiRefusal } from '../../admin/index.ts';
+import type { ApiRefusal } from '../../admin/index.ts';
 import { errorText, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
 import { eventLine, parseEvents, parseJson } from '../../core/events/index.ts';
-import { lossFacts, lossWording, type SalvageReport } from '../../core/verdict/index.ts';
+import { lostWords, missingWords } from '../../core/verdict/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import { findSetAside, markDecided, salvageMessages, type SetAsideItem } from '../../rescue/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
+import { type SalvageReport, salvageReportSchema } from '../../reports/index.ts';
 import type { EventRecorder } from './event-recorder.ts';
 
 const [SUBJECT, CASES_KEY, EVENT_KEY] = ['salvage-cases', 'salvage cases', 'salvage event'] as const;
 const POLL_MS = 1_000;
 /** Decisions are kept for a server that is away. */
 const DECIDED_MAX = 50;
-
-export const salvageReportSchema = z.object({
-  id: z.string().describe('For `lockstep salvage`.'),
-  server: serverNameSchema.describe('The server that has the messages.'),
-  messages: z.number(),
-  acknowledged: z.number().describe('How many of them are known to have been acknowledged.'),
-  isExact: z.boolean().describe('False if there may be more messages than were counted.'),
-});
 
 /** `content` is the same if both servers have set the same messages aside, as after a restore. */
 const casesSchema = z.array(
@@ -193,7 +186,7 @@ export class SalvageMonitor {
     if (!pair.takesClients) return null;
     const salvage = undecided(this.#shared());
     const lost = repair.losses.unconfirmed;
-    const problems = lossFacts([{ salvage, integrity: { lost } }]).map(lossWording);
+    const problems = [...salvage.map(missingWords), ...lostWords(lost)];
     const fields = {
       present: problems.length === 0 ? 'decided' : 'missing',
       messages: [...salvage, ...lost].reduce((sum, { messages }) => sum + messages, 0),

@@ -1,10 +1,11 @@
 /** Collects the status of this server and the pair, for verdicts, and reacts to each step of the pair. */
 import { type Clock, type Log } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/index.ts';
+import { dependsOn, verdict } from '../../core/verdict/index.ts';
 import { lockLocation, type Profile } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import type { SysPairView } from '../../runtime/sys/index.ts';
+import type { ReportedStatus } from '../../reports/index.ts';
 import type { NameMonitor } from './name-monitor.ts';
 import type { PendingRestore } from './pending-restore.ts';
 import { RiskLogger } from './risk-logger.ts';

@@ -2,7 +2,6 @@
  * Times each takeover by this server, and records it with its cause. It measures how long no server was active, and
  * remembers how many clients there were.
  */
-import type { ServerStatus } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import {
   takeoverKind,
@@ -14,6 +13,7 @@ import {
 } from '../../core/events/index.ts';
 import { withLockLabels, serves, type LockLocation } from '../../core/pair/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
+import type { ServerStatus } from '../../reports/index.ts';
 
 type LastTakeover = NonNullable<ServerStatus['lastTakeover']>;
 type Pair = Pick<

@@ -3,7 +3,8 @@
  * choice is renewed in the background, and only while such a status is asked for.
  */
 import { addToTopN, turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
-import { queueRank, queueSeverity, type MoreQueues, type QueueReport } from '../../core/verdict/index.ts';
+import { queueRank, queueSeverity } from '../../core/verdict/index.ts';
+import type { MoreQueues, QueueReport } from '../../reports/index.ts';
 
 export const WORST_QUEUES_MAX = 100;
 /** This many are chosen by their rank alone. After them, queues that need attention come first. */

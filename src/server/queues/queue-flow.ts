@@ -9,14 +9,9 @@ import {
   type MessageQueue,
   type QueueBounds,
 } from '../../core/broker/index.ts';
-import {
-  fillLevelOf,
-  stallOf,
-  type ConsumerFacts,
-  type QueueCounts,
-  type QueueFlow,
-} from '../../core/verdict/index.ts';
+import { fillLevelOf, stallOf, type ConsumerFacts } from '../../core/verdict/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
+import type { QueueCounts, QueueFlow } from '../../reports/index.ts';
 
 export type FlowConnections = Pick<Connections, 'connectionOf' | 'knownPairTime'>;
 

@@ -3,7 +3,7 @@
  * that has had a message in that time. Every value only rises during its interval, so two copies merge by their maximum.
  */
 import type { SlicedWork } from '../../base/index.ts';
-import type { QueueCounts } from '../../core/verdict/index.ts';
+import type { QueueCounts } from '../../reports/index.ts';
 
 /** Each is a ring of `length` intervals, which starts at the slot `first`. */
 export const HISTORY_RANGES = {

@@ -1,8 +1,8 @@
 /** Samples the counters of all queues on the active server, for their rates and their history. */
 import type { SlicedWork } from '../../base/index.ts';
 import { deadLetterQueueOf, isDeadLetterQueue, type Broker, type Queue } from '../../core/broker/index.ts';
-import type { QueueFlow } from '../../core/verdict/index.ts';
 import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
+import type { QueueFlow } from '../../reports/index.ts';
 import { flowOf, NO_COUNTS, sampleOf, type FlowConnections, type QueueSample } from './queue-flow.ts';
 import { QueueHistory } from './queue-history.ts';
 

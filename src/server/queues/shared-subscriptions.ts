@@ -1,6 +1,6 @@
 /** Reports MQTT's durable shared subscriptions as queues, under the name `$share/<group>/<filter>`. */
 import { type Broker, type Queue } from '../../core/broker/index.ts';
-import type { QueueReport } from '../../core/verdict/index.ts';
+import type { QueueReport } from '../../reports/index.ts';
 import { fillOf } from './queue-flow.ts';
 import type { QueueMeter } from './queue-meter.ts';
 

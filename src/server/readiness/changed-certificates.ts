@@ -1,6 +1,6 @@
 /** Finds the certificate files that differ from what this server has loaded. */
-import type { ChangedFile } from '../../core/verdict/index.ts';
 import type { Certificates } from '../../io/net/index.ts';
+import type { ChangedFile } from '../../reports/index.ts';
 
 /** There may be thousands, so each round reads only some. */
 const FILES_PER_ROUND = 100;

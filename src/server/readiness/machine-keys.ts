@@ -3,10 +3,11 @@
  * each would work. A test fails for a key that is neither here nor among its reasons.
  * Source: docs/operate/status.md.
  */
-import { errorText, type ProblemCause } from '../../base/index.ts';
+import { errorText } from '../../base/index.ts';
 import type { Need } from '../../core/pair/index.ts';
-import type { Subject } from '../../core/verdict/index.ts';
+import type { ProblemCause } from '../../core/verdict/index.ts';
 import { valueAt, type Profile } from '../../profile/index.ts';
+import type { Subject } from '../../reports/index.ts';
 import * as probe from './probes.ts';
 
 /**

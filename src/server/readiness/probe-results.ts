@@ -1,8 +1,8 @@
 /** Repeats the probes of a profile, and keeps their last results. */
 import { createHmac } from 'node:crypto';
 import { otherServer, type Clock } from '../../base/index.ts';
-import type { Unready } from '../../core/verdict/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import type { Unready } from '../../reports/index.ts';
 import { probesOf, runProbe, type Probe } from './machine-keys.ts';
 
 const LOCAL_MS = 5_000;

@@ -4,7 +4,6 @@ import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
 import { otherServer, turnsOf, type Clock } from '../../base/index.ts';
 import { checkPassed, serves } from '../../core/pair/index.ts';
-import type { ChangedFile, Subject, Unready } from '../../core/verdict/index.ts';
 import { plainAddress, type Certificates } from '../../io/net/index.ts';
 import { lookup } from '../../io/side-process/index.ts';
 import { RepeatedTask, type PeerRpc } from '../../ports/index.ts';
@@ -13,6 +12,7 @@ import type { DirectoryService } from '../../runtime/access/index.ts';
 import type { CheckGuard } from '../../runtime/monitor/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 import { PeerExchange } from '../peer-exchange.ts';
+import type { ChangedFile, Unready, Subject } from '../../reports/index.ts';
 import { ChangedCertificates } from './changed-certificates.ts';
 import {
   listenersReportOf,

@@ -4,7 +4,6 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/index.ts';
-import type { ProfileReport } from '../../core/verdict/index.ts';
 import {
   allChanges,
   digestOf,
@@ -16,6 +15,7 @@ import {
   type ProfileSnapshot,
   type RunningProfile,
 } from '../../profile/index.ts';
+import type { ProfileReport } from '../../reports/index.ts';
 import type { ServerSettings } from './apply-draft.ts';
 import { sharedKeys } from './apply-plan.ts';
 import { isComparable, LEVEL_KEY } from './last-release.ts';

@@ -1,7 +1,6 @@
 /** Opens the parts with which a running server applies changes of its profile, and watches its file. */
 import { LAST_RELEASE, otherServer, type Clock, type Random } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import type { ProfileReport } from '../../core/verdict/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import {
@@ -11,6 +10,7 @@ import {
   type SecretFault,
 } from '../../profile/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import type { ProfileReport } from '../../reports/index.ts';
 import { AppliedSettings, type SharedDigests } from './applied-settings.ts';
 import {
   applyPair,

@@ -1,7 +1,7 @@
 /** Remembers the secrets with which a server runs, and reports those that are unsafe or were left by a change. */
 import type { Clock } from '../../base/index.ts';
-import type { ProfileReport } from '../../core/verdict/index.ts';
 import type { Profile, RunningProfile, SecretFault } from '../../profile/index.ts';
+import type { ProfileReport } from '../../reports/index.ts';
 import { rememberSecrets } from './new-secrets.ts';
 import type { SettingsHistory } from './settings-history.ts';
 

@@ -2,13 +2,7 @@
  * Feeds the status of both servers to the web console. It is collected once for all open pages, and only while a page
  * is open.
  */
-import {
-  jsonLine,
-  QUICK_MS_MAX,
-  type EncodedLists,
-  type ServerStatus,
-  type StreamedResponse,
-} from '../../admin/index.ts';
+import { jsonLine, QUICK_MS_MAX, type EncodedLists, type StreamedResponse } from '../../admin/index.ts';
 import {
   otherServer,
   STEP_BYTES,
@@ -18,17 +12,17 @@ import {
   type ServerName,
 } from '../../base/index.ts';
 import type { EventFields, PairEvent } from '../../core/events/index.ts';
-import {
-  pairVerdict,
-  openProblems,
-  pairTodo,
-  type PairVerdict,
-  type QueueReport,
-  type ReportedStatus,
-  type OpenProblems,
-} from '../../core/verdict/index.ts';
+import { pairVerdict, openProblems, pairTodo } from '../../core/verdict/index.ts';
 import { withTimeout } from '../../ports/index.ts';
 import { REUSE_MS_PER_QUEUE } from '../monitoring/worst-queues.ts';
+import type {
+  ServerStatus,
+  PairVerdict,
+  QueueReport,
+  ReportedStatus,
+  PairReport,
+  PairOverview,
+} from '../../reports/index.ts';
 
 const POLL_MS = 1_000;
 /** Interval between requests to a standby, in seconds. Its heartbeats show a new state immediately. */
@@ -42,21 +36,6 @@ const VIEWERS_MAX = 16;
  * if another page needs its slot.
  */
 const BACKLOG_MAX = 16;
-
-export type PairOverview = Readonly<{
-  /** Wall-clock time of the server that answers. */
-  at: number;
-  from: ServerName;
-  name: string;
-  verdict: PairVerdict & Readonly<{ since: number }>;
-  primary: ServerStatus | null;
-  secondary: ServerStatus | null;
-  /** Address of the other server's web console; null if it has none. */
-  otherPage: string | null;
-}>;
-
-/** `todo`: that of the verdict, with regard to these problems. */
-type PairReport = PairOverview & Readonly<{ open: OpenProblems & Readonly<{ todo: string }> }>;
 
 /** Returns an event as a viewer may see it. */
 type Redact = (event: PairEvent) => PairEvent;

@@ -7,7 +7,7 @@ import { acceptsGzip } from '../../admin/index.ts';
 import { readdir, readFile } from '../../io/side-process/index.ts';
 import { ownInstance } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
-import type { PairOverview } from './pair-status-feed.ts';
+import type { PairOverview } from '../../reports/index.ts';
 
 /** `inline`: the code that the page itself contains. `instance`: the name of a further pair. */
 export type InitialPageRenderer = (

@@ -5,14 +5,11 @@ import { useMemo } from 'preact/hooks';
 import {
   bytesFromBase64,
   isShownAsHex,
-  messageFacts,
-  messagePreview,
-  payloadCutText,
   payloadText,
   visibleText,
-  type MessageView,
   type PayloadFormat,
 } from '../../base/index.ts';
+import { messageFacts, messagePreview, payloadCutText, type MessageView } from '../../reports/index.ts';
 import { withBreaks } from './name-text.tsx';
 import { Select } from './controls.tsx';
 import { FactList } from './tables.tsx';

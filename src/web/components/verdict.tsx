@@ -1,7 +1,7 @@
 /** The verdict: the state of the pair in one word, with an icon that shows both servers: the primary on top. */
 import type { ComponentChildren, JSX } from 'preact';
 import type { ServerName } from '../../base/index.ts';
-import type { PairCondition } from '../../core/verdict/index.ts';
+import type { PairCondition } from '../../reports/index.ts';
 
 /** CHECKING: the moment between a loss of contact and the new verdict. Only the web console shows it. */
 type Word = PairCondition | 'CHECKING';

@@ -12,7 +12,6 @@ import {
   type Tokens,
   placeText,
 } from '../../manual/index.ts';
-import { PROBLEM_PAGES } from './problem-pages.ts';
 
 const HITS_MAX = 20;
 const TAGS: Readonly<Record<string, string>> = {
@@ -25,12 +24,7 @@ const TAGS: Readonly<Record<string, string>> = {
 
 const addressOf = (name: string): string => `#manual/${name.replace('#', '~')}`;
 
-/** A problem links to `problem/AREA/CAUSE`, so that the first page does not need the table of their pages. */
-function nameIn(route: string): string {
-  const [kind, area = '', cause = ''] = route.split('/');
-  const page = kind === 'problem' ? (PROBLEM_PAGES[cause] ?? PROBLEM_PAGES[area]) : undefined;
-  return page ?? (route.replace('~', '#').replaceAll('%20', ' ') || 'manual');
-}
+const nameIn = (route: string): string => route.replace('~', '#').replaceAll('%20', ' ') || 'manual';
 
 export class ManualView {
   readonly #h: typeof createElement;

@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { syncText, PAIR_SUBJECT, lostContactTexts } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
-import { FlowBanner, InfoCard, ProblemsCard } from '../problems.tsx';
+import { FlowBanner, InfoCard, ProblemsCard, ReadMore } from '../problems.tsx';
 import { TrafficCard } from '../traffic.tsx';
 import { activeIn, isActive, isVerdictInDoubt, stateIn } from '../active.ts';
 import { post } from '../api.ts';
@@ -107,7 +107,17 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
           rows={[
             ['Result', isWell ? null : takeoverText(pair[active], verdict.since)],
             ['Why', lost || (isWell ? null : asSentence(verdict.why))],
-            ['Do now', todo],
+            [
+              'Do now',
+              <>
+                {todo}{' '}
+                {!isWell && (
+                  <ReadMore
+                    causes={pair.open.problems.find(({ subject }) => subject === PAIR_SUBJECT)?.causes ?? []}
+                  />
+                )}
+              </>,
+            ],
             ['Since', isWell ? null : localDateText(verdict.since)],
           ]}
         />

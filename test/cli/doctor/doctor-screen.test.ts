@@ -13,10 +13,10 @@ import {
   mergeFindings,
   mountFindings,
   estimateFailovers,
-  type DoctorReport,
 } from '../../../src/core/doctor/index.ts';
 import { pairOptions, type PairOptions } from '../../../src/core/pair/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
+import type { DoctorReport } from '../../../src/reports/index.ts';
 
 const timing = Object.fromEntries(
   Object.entries(pairOptions).map(([key, option]) => [key, option.default]),

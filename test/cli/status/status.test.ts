@@ -1,13 +1,14 @@
 /** How `status` describes the states of the two servers for operators. Source: PROTOCOL.md §3. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { AdminError, type AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
+import { AdminError, type AdminClient } from '../../../src/admin/index.ts';
 import { bytesText, timeOfDay } from '../../../src/base/index.ts';
 import { costOfStop, verdict } from '../../../src/core/verdict/index.ts';
 import { exitReasonOf, pairStatus, quickPairStatus } from '../../../src/cli/status/status.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
 import { active, alone, healthResult, passive, since } from '../../support/samples/server-status.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 test('ACTIVE and PASSIVE are protected, each by its own word', () => {
   const wanted = { kind: 'protected', word: 'protected', text: 'protected', risks: [] };

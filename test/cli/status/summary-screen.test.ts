@@ -3,7 +3,6 @@
  * src/cli/status/summary-screen.ts.
  */
 import { expect, test } from 'vitest';
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
 import { withDefaultCommand } from '../../../src/cli/default-server.ts';
 import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';
@@ -13,6 +12,7 @@ import { epoch, seq } from '../../../src/core/pair/index.ts';
 import type { PairStatus } from '../../../src/cli/status/status-screen.ts';
 import { CONNECTED } from '../../support/samples/forward-status.ts';
 import { active, alone, healthResult, passive, since } from '../../support/samples/server-status.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 const now = new Date(2026, 11, 18, 7, 58).getTime();
 const silent = new Date(2026, 11, 18, 2, 37).getTime();

@@ -4,8 +4,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { parsePauses, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
+import { parsePauses, timeoutsFinding } from '../../../src/core/doctor/index.ts';
 import { pairOptions, SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
+import type { Pauses } from '../../../src/reports/index.ts';
+import type { PauseKind } from '../../../src/base/index.ts';
 
 const SETS = {
   default: {

@@ -3,7 +3,7 @@
  * §2 Resume; REASONS.md A12, C2, F5.
  */
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../../src/base/index.ts';
+import type { ServerName, StateName } from '../../../src/base/index.ts';
 import {
   claimId,
   epoch,
@@ -17,7 +17,6 @@ import {
   version,
   type Hello,
   type PairFact,
-  type StateName,
   type StateReport,
 } from '../../../src/core/pair/index.ts';
 import { hello, machineAfter, P, reading, record, S, stamp, store } from './samples.ts';

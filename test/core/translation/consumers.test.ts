@@ -1,6 +1,5 @@
 /** Messages reach the consumers of both protocols, forwards and operators, also after a failover or a restart. */
 import { expect, test } from 'vitest';
-import { messageFacts } from '../../../src/base/index.ts';
 import {
   Broker,
   encodeMessageProperties,
@@ -22,6 +21,7 @@ import {
   TINY_PAGES,
 } from '../../support/memory/broker-harness.ts';
 import { ConnectionHarness } from '../../support/memory/connection-harness.ts';
+import { messageFacts } from '../../../src/reports/index.ts';
 import {
   amqpContent,
   data,

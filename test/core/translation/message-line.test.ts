@@ -1,11 +1,11 @@
 /** A message is the same after an export and import. Source: docs/operate/queues.md. */
 import { expect, test } from 'vitest';
-import { messageFacts } from '../../../src/base/index.ts';
 import { encodeMessageProperties, type MessageContent } from '../../../src/core/broker/index.ts';
 import { exportLine, importLine, LineError, withoutExpiry } from '../../../src/core/translation/index.ts';
 import { FileLines } from '../../../src/runtime/queues/messages/file-lines.ts';
 import { messageViewOf } from '../../../src/server/api/message-view.ts';
 import { contentOf } from '../../support/memory/broker-harness.ts';
+import { messageFacts } from '../../../src/reports/index.ts';
 import {
   amqpContent,
   data,

@@ -1,17 +1,12 @@
 /** One advice for `lockstep`, the web console and `--nagios`. Source: docs/operate/status.md. */
 import { expect, test } from 'vitest';
 import { dropAdvice } from '../../../src/core/verdict/queue-report.ts';
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { nagiosLine, nagiosProblems } from '../../../src/cli/status/nagios-line.ts';
 import { exitReasonOf } from '../../../src/cli/status/status.ts';
-import {
-  adviceFor,
-  pairVerdict,
-  type ForwardReport,
-  type QueueReport,
-} from '../../../src/core/verdict/index.ts';
+import { adviceFor, pairVerdict } from '../../../src/core/verdict/index.ts';
 import { CONNECTED, dropped, ORDERS } from '../../support/samples/forward-status.ts';
 import { active, alone, passive } from '../../support/samples/server-status.ts';
+import type { ServerStatus, ForwardReport, QueueReport } from '../../../src/reports/index.ts';
 
 const MINUTE = 60_000;
 const now = CONNECTED.since + 5 * MINUTE;

@@ -3,10 +3,10 @@
  * Shrink, Yield.
  */
 import { expect, test } from 'vitest';
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { openProblems, pairVerdict, verdict } from '../../../src/core/verdict/index.ts';
 import { exitReasonOf } from '../../../src/cli/status/status.ts';
 import { active, alone, healthResult, passive } from '../../support/samples/server-status.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 const NO_CABLE = { why: 'eth1 has no link', remedy: 'check the cable' };
 const FULL = { why: 'the disk of /store has 3 MB left', remedy: 'make room on that disk' };

@@ -5,13 +5,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { parseEvent, describeEvent } from '../../../src/core/events/index.ts';
 import { withLockLabels, lockLabels } from '../../../src/core/pair/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 import { active, alone, healthResult, passive } from '../../support/samples/server-status.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 const SITE = { kind: 'witness', path: '10.0.0.9:8303' } as const;
 const OF_A_SHARE = /\bshare\b|lock file|\bblock\b|file server|mount/;

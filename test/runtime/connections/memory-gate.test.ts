@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { amqpTarget } from '../../../src/core/amqp/index.ts';
 import { Broker, type Op } from '../../../src/core/broker/index.ts';
-import { wordingOf } from '../../../src/core/verdict/problem-words.ts';
+import { stateWords } from '../../../src/core/verdict/memory-problem.ts';
 import { AmqpPair, textMessage } from '../../support/memory/amqp-pair.ts';
 import { open, publish } from '../../support/memory/broker-harness.ts';
 import * as v3 from '../../support/memory/connection-harness.ts';
@@ -118,7 +118,7 @@ test('an operator can add a little more than clients, and the problem names the 
     null,
     expect.stringContaining(NO_MEMORY),
   ]);
-  const { text, todo } = wordingOf({ cause: 'memoryFull', state: report(), limitedBy: 'primary' });
+  const { text, todo } = stateWords(report(), { server: 'primary' });
   expect(text).toMatch(/for (\d+) durable sessions \(\1 without a connected client\)\. The pair refuses/);
   expect(todo).toContain('lockstep clients purge');
 });

@@ -9,7 +9,7 @@ import {
   CLIENT_DROP_REASONS,
   QUEUE_DROP_RULES,
 } from '../../../src/core/broker/index.ts';
-import { backlogFacts, backlogWording } from '../../../src/core/verdict/backlog-report.ts';
+import { BACKLOG_PROBLEMS } from '../../../src/core/verdict/backlog-report.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
 import { defaultMqtt } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
@@ -43,8 +43,8 @@ async function limitDisks(pair: AmqpPair, primary: number, secondary = primary):
 
 async function problemsOf(pair: AmqpPair): Promise<string[]> {
   await pair.run(1_500);
-  return backlogFacts(pair.server.backlogs.reports).map(
-    (fact) => `${fact.cause} ${backlogWording(fact).detail}`,
+  return BACKLOG_PROBLEMS.findIn({ active: { backlogs: pair.server.backlogs.reports } }).map(
+    ({ cause, detail }) => `${cause} ${detail}`,
   );
 }
 

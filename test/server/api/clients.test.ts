@@ -1,7 +1,6 @@
 /** How operators see and end the sessions of clients. */
 import { expect, test } from 'vitest';
 import { Broker, NEVER_EXPIRES } from '../../../src/core/broker/index.ts';
-import type { StateName } from '../../../src/core/pair/index.ts';
 import {
   connectPacket,
   disconnectPacket,
@@ -10,6 +9,7 @@ import {
   subscribePacket,
 } from '../../support/memory/connection-harness.ts';
 import type { ResponseOf } from '../../../src/cli/target-options.ts';
+import type { StateName } from '../../../src/base/index.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
 const DAY_MS = 86_400_000;

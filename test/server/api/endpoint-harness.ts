@@ -1,7 +1,7 @@
 /** Passes a request to a server as HTTP would. The server has only the parts that the request needs. */
 import type { RequestContext } from '../../../src/admin/index.ts';
 import type { EventPayload } from '../../../src/core/events/index.ts';
-import { serves, type StateName } from '../../../src/core/pair/index.ts';
+import { serves } from '../../../src/core/pair/index.ts';
 import type { ResponseOf, BodyOf } from '../../../src/cli/target-options.ts';
 import { MessageTally, type TalliedCommand } from '../../../src/runtime/queues/messages/message-tally.ts';
 import { endpoints, type Endpoints } from '../../../src/server/api/endpoints.ts';
@@ -9,6 +9,7 @@ import { SystemClock } from '../../../src/io/system/index.ts';
 import type { ServerContext } from '../../../src/server/context.ts';
 import { dropped } from '../../support/samples/forward-status.ts';
 import { active } from '../../support/samples/server-status.ts';
+import type { StateName } from '../../../src/base/index.ts';
 
 export class EndpointHarness {
   readonly events: EventPayload[] = [];

@@ -1,26 +1,21 @@
 /** Looking at a server is cheap, however many queues it has. Source: docs/reference/limits.md, "Status and monitoring". */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import {
-  AdminClient,
-  HEALTH_ENDPOINTS,
-  jsonLine,
-  openAdmin,
-  type ServerStatus,
-} from '../../../src/admin/index.ts';
+import { AdminClient, HEALTH_ENDPOINTS, jsonLine, openAdmin } from '../../../src/admin/index.ts';
 import { turnsOf } from '../../../src/base/index.ts';
 import { queueLines } from '../../../src/cli/status/queue-lines.ts';
-import { adviceFor, type QueueReport } from '../../../src/core/verdict/index.ts';
+import { adviceFor } from '../../../src/core/verdict/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { openAdminPorts } from '../../../src/server/admin.ts';
 import type { ServerContext } from '../../../src/server/context.ts';
 import { DeclaredQueueMonitor } from '../../../src/server/monitoring/declared-queue-monitor.ts';
 import { WorstQueues } from '../../../src/server/monitoring/worst-queues.ts';
 import { QueueMeter } from '../../../src/server/queues/queue-meter.ts';
-import { PairStatusFeed, type PairOverview } from '../../../src/server/web/pair-status-feed.ts';
+import { PairStatusFeed } from '../../../src/server/web/pair-status-feed.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { adminOptions, SECRET } from '../../support/admin-options.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
+import type { ServerStatus, QueueReport, PairOverview } from '../../../src/reports/index.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 import { guard } from '../../support/strict-guard.ts';

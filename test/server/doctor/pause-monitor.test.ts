@@ -2,8 +2,8 @@
  * Which pauses a server counts, and for how long it keeps them. Source: docs/operate/doctor.md, "Timeouts".
  */
 import { expect, test } from 'vitest';
-import type { Clock } from '../../../src/base/index.ts';
-import { SHORT_TIMEOUTS, type Frame, type StateName } from '../../../src/core/pair/index.ts';
+import type { Clock, StateName } from '../../../src/base/index.ts';
+import { SHORT_TIMEOUTS, type Frame } from '../../../src/core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../../src/ports/index.ts';
 import { PauseMonitor } from '../../../src/server/doctor/pause-monitor.ts';
 

@@ -3,13 +3,13 @@
  * `named-queue`.
  */
 import { expect, test } from 'vitest';
-import type { QueueReport } from '../../../src/core/verdict/index.ts';
 import { describeEvent } from '../../../src/core/events/index.ts';
 import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts';
 import { DeclaredQueueMonitor } from '../../../src/server/monitoring/declared-queue-monitor.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
 import { guard } from '../../support/strict-guard.ts';
+import type { QueueReport } from '../../../src/reports/index.ts';
 
 test('each change is reported once, also through a failover', async () => {
   const clock = new SimClock();

@@ -3,11 +3,11 @@
  * src/server/monitoring/event-recorder.ts.
  */
 import { expect, test } from 'vitest';
-import type { ReportedStatus } from '../../../src/core/verdict/index.ts';
 import { describeEvent, type PairEvent } from '../../../src/core/events/index.ts';
 import { EventRecorder } from '../../../src/server/monitoring/event-recorder.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { active, alone, healthResult, passive } from '../../support/samples/server-status.ts';
+import type { ReportedStatus } from '../../../src/reports/index.ts';
 
 function watching(server: PairEvent['server']) {
   const clock = new SimClock();

@@ -4,10 +4,11 @@
  */
 import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
-import { pairVerdict, type ReportedStatus } from '../../../src/core/verdict/index.ts';
+import { pairVerdict } from '../../../src/core/verdict/index.ts';
 import { isPeerActive } from '../../../src/server/monitoring/partition-detector.ts';
 import { TestPair } from '../../support/memory/test-pair.ts';
 import { passive } from '../../support/samples/server-status.ts';
+import type { ReportedStatus } from '../../../src/reports/index.ts';
 
 const cutOff: ReportedStatus = {
   ...passive,

@@ -4,7 +4,6 @@
  */
 import { describe, expect, test } from 'vitest';
 import { historyOf, withoutRepeatedVerdicts, type PairEvent } from '../../../src/core/events/index.ts';
-import type { ReportedStatus } from '../../../src/core/verdict/index.ts';
 import type { LogLine } from '../../../src/base/index.ts';
 import type { Profile } from '../../../src/profile/index.ts';
 import type { ServerCore } from '../../../src/runtime/server/index.ts';
@@ -14,6 +13,7 @@ import { TakeoverTimer } from '../../../src/server/monitoring/takeover-timer.ts'
 import { defaultTiming, LOCK_KINDS, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { TestPair } from '../../support/memory/test-pair.ts';
+import type { ReportedStatus } from '../../../src/reports/index.ts';
 
 /** Starts a pair whose servers record their events as real ones do. */
 async function watched(lock: LockKind) {

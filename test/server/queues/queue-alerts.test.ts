@@ -1,6 +1,5 @@
 /** Alerts on queues, from their numbers to the e-mail. Source: docs/operate/queues.md. */
 import { expect, test } from 'vitest';
-import type { QueueReport } from '../../../src/core/verdict/index.ts';
 import type { Trigger } from '../../../src/features/alerts/options.ts';
 import { AlertCoordinator } from '../../../src/features/alerts/runtime/index.ts';
 import { DeclaredQueueMonitor, WATCHED_MAX } from '../../../src/server/monitoring/declared-queue-monitor.ts';
@@ -9,6 +8,7 @@ import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { MAIL, MINUTE, SENT, unprotected } from '../../features/alerts/runtime/alert-pair.ts';
 import { ORDERS } from '../../support/samples/forward-status.ts';
 import { guard } from '../../support/strict-guard.ts';
+import type { QueueReport } from '../../../src/reports/index.ts';
 
 const DEEP = { when: { messages: { above: 100 } } };
 

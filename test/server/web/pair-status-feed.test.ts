@@ -1,8 +1,8 @@
 /** How often the web console asks the other server, and how many pages can watch the pair. */
 import { expect, test } from 'vitest';
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { PairStatusFeed } from '../../../src/server/web/pair-status-feed.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 function watchWith(own: ServerStatus, answer: Promise<ServerStatus | null>) {
   const asked: number[] = [];

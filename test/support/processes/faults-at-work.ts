@@ -8,11 +8,12 @@ import { join } from 'node:path';
 import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import pg from 'pg';
 import { expect, onTestFinished, vi } from 'vitest';
-import { SERVERS, type ProblemCause, type ServerName } from '../../../src/base/index.ts';
+import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { freePorts } from '../free-ports.ts';
 import { smallDisks } from '../machines/small-disks.ts';
 import { startDatabase } from '../servers/database.ts';
 import { passwordOf, Slapd } from '../servers/slapd.ts';
+import type { ProblemCause } from '../../../src/core/verdict/index.ts';
 import type { PairUnderTest } from './pair.ts';
 import { TestService } from './test-service.ts';
 

@@ -7,13 +7,14 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
-import { JMS_PROTOCOLS, type ServerName } from '../../../src/base/index.ts';
+import { AdminClient } from '../../../src/admin/index.ts';
+import { JMS_PROTOCOLS, type ServerName, type StateName } from '../../../src/base/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
-import { pairOptions, SHORT_TIMEOUTS, type StateName } from '../../../src/core/pair/index.ts';
+import { pairOptions, SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 import { isLoopbackHost } from '../../../src/profile/host.ts';
 import { scaledTimeout } from '../timeout-scale.ts';
 import { freePorts } from '../free-ports.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 const MAIN = new URL('../../../dist/cli/main.js', import.meta.url).pathname;
 /** Not the shipped one, which is only accepted on loopback. */

@@ -1,9 +1,9 @@
 /** A pair with the timeouts that users have, on a slow line, and what the tests of such a pair share. */
 import { expect, onTestFinished } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
-import type { DoctorReport } from '../../../src/core/doctor/index.ts';
 import { checkDelivery, connected, Publisher, Subscriber } from '../clients/mqtt-js.ts';
 import { SlowLine, type LineSettings } from '../machines/slow-line.ts';
+import type { DoctorReport } from '../../../src/reports/index.ts';
 import { filesOfStore, shippedTimeouts, type PairUnderTest } from './pair.ts';
 import { LAST_RELEASE, releasedProgram } from './releases.ts';
 import { freshPair } from './traffic.ts';

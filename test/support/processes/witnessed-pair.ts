@@ -1,8 +1,8 @@
 /** A real pair with a real witness, and traffic. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
-import type { ServerName } from '../../../src/base/index.ts';
-import { serves, type StateName } from '../../../src/core/pair/index.ts';
+import type { ServerName, StateName } from '../../../src/base/index.ts';
+import { serves } from '../../../src/core/pair/index.ts';
 import { verdict, type ServerVerdict } from '../../../src/core/verdict/index.ts';
 import { freePorts } from '../free-ports.ts';
 import type { PairUnderTest } from './pair.ts';

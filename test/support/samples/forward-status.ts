@@ -1,7 +1,7 @@
 /** A healthy forward and a healthy queue, for tests of what operators see. */
 import { NO_DROPS, type Drops } from '../../../src/core/broker/index.ts';
-import type { DropReport, QueueReport } from '../../../src/core/verdict/index.ts';
 import type { ForwardStatus } from '../../../src/features/forwards/runtime/index.ts';
+import type { DropReport, QueueReport } from '../../../src/reports/index.ts';
 
 export const CONNECTED: ForwardStatus = {
   name: 'cloud',

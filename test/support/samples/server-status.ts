@@ -1,6 +1,6 @@
 /** The status of a healthy pair. Tests change only what they are about. */
-import type { ServerStatus } from '../../../src/admin/index.ts';
 import { epoch, seq, type HealthCheck } from '../../../src/core/pair/index.ts';
+import type { ServerStatus } from '../../../src/reports/index.ts';
 
 export const since = new Date(2026, 11, 14, 3, 12).getTime();
 

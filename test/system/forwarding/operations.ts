@@ -3,10 +3,10 @@ import { onTestFinished } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { parseEvents, type EventFields } from '../../../src/core/events/index.ts';
 import { readEventFile } from '../../../src/io/events/index.ts';
-import type { ForwardReport } from '../../../src/core/verdict/index.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { connected, Publisher, type Inbox } from '../../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
+import type { ForwardReport } from '../../../src/reports/index.ts';
 
 export const SERVERS = ['primary', 'secondary'] as const;
 /** A forward pauses for up to 75 s between two attempts. */

@@ -1,7 +1,6 @@
 /** Kills, stops and starts the servers of a running temporary pair, for `lockstep pair --kill-active`, `--stop` and `--start`. */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import type { ServerStatus } from '../../../admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
 import type { Profile } from '../../../profile/index.ts';
 import { pairOf, seenFrom } from '../../access/servers.ts';
@@ -10,6 +9,7 @@ import { exitCode } from '../../exit-codes.ts';
 import { describeRemainingServer } from '../../remaining-server.ts';
 import { savedProfileOf } from '../../target-options.ts';
 import { terminate } from '../daemon/index.ts';
+import type { ServerStatus } from '../../../reports/index.ts';
 import { allowStart, isLeftOff, leaveOff } from './left-off.ts';
 import { DIRECTORY_PREFIX } from './profiles.ts';
 import { activeOf, activeOfProtected, WAIT_SECONDS_MAX, waitForPair } from './wait-for-pair.ts';

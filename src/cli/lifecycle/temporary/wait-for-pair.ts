@@ -1,10 +1,11 @@
 /** Waits for a state of a temporary pair. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isServing, type ServerStatus } from '../../../admin/index.ts';
+import { isServing } from '../../../admin/index.ts';
 import type { Profile } from '../../../profile/index.ts';
 import { exitReasonOf, pairStatus } from '../../status/status.ts';
 import type { PairStatus } from '../../status/status-screen.ts';
 import { clientsOf } from '../../target-options.ts';
+import type { ServerStatus } from '../../../reports/index.ts';
 
 const POLL_MS = 50;
 export const WAIT_SECONDS_MAX = 60;

@@ -3,8 +3,8 @@
  * decides which alerts are due. If there are too many, they wait and are then sent together; none is dropped. The
  * caller passes the time (wall clock in milliseconds). Source: docs/operate/alerts.md.
  */
-import { parseCause } from '../../../base/index.ts';
 import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../../../core/events/index.ts';
+import { parseCause } from '../../../core/verdict/index.ts';
 import {
   alertHistory,
   EMPTY_ALERT_HISTORY,

@@ -1,5 +1,5 @@
 /** Builds the text of an alert: the fields that templates can use, which programs get too. */
-import { dateText, countWithNoun, parseCause } from '../../../base/index.ts';
+import { dateText, countWithNoun } from '../../../base/index.ts';
 import {
   describeEvent,
   endsCondition,
@@ -11,7 +11,7 @@ import {
   type EventFields,
   type PairEvent,
 } from '../../../core/events/index.ts';
-import { DEAD_LETTER_ADVICE } from '../../../core/verdict/index.ts';
+import { DEAD_LETTER_ADVICE, parseCause } from '../../../core/verdict/index.ts';
 import type { AlertLine, PendingAlert } from './pending-alert.ts';
 import type { AlertNotice } from './subject-state.ts';
 import { singleLine, type TemplateFields } from './template.ts';

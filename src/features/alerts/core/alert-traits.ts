@@ -1,6 +1,6 @@
 /** What the alert policy needs to know about an event, whatever its type. */
-import { parseCause } from '../../../base/index.ts';
 import type { EventType, PairEvent } from '../../../core/events/index.ts';
+import { parseCause } from '../../../core/verdict/index.ts';
 import { causesIn, isCauseMeant, watchesQueues } from './conditions.ts';
 import type { Trigger } from './trigger-options.ts';
 

@@ -1,5 +1,6 @@
 /** Decides whether the fields of an event meet the conditions of a trigger. */
-import { matchesPattern, parseCause, type Condition } from '../../../base/index.ts';
+import { matchesPattern, type Condition } from '../../../base/index.ts';
+import { parseCause } from '../../../core/verdict/index.ts';
 import type { Trigger, Triggers } from './trigger-options.ts';
 
 export const meetsConditions = ({ when }: Pick<Trigger, 'when'>, fields: object): boolean =>

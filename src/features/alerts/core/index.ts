@@ -9,7 +9,7 @@ export { combineAlerts, combinedUnder, digestOf, haveCommonSubject } from './com
 export type { AlertNotice } from './subject-state.ts';
 export { escapeEventMarkup, escapeMarkup } from './escape-markup.ts';
 export { triggerConditionText, recipientOf } from './summary.ts';
-export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mute, type Mutes } from './mutes.ts';
+export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mutes } from './mutes.ts';
 export {
   EMPTY_TRIGGER_RECORD,
   triggerRecordKey,
@@ -17,7 +17,6 @@ export {
   parseTriggerRecord,
   triggerRecordText,
   alertMethodsOf,
-  type AlertResult,
   type PendingAlert,
   type TriggerRecord,
   type AlertMethod,

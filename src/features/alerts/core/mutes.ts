@@ -2,13 +2,7 @@
  * Muted triggers, which send nothing for a while because an operator already knows. Both servers store them,
  * so they survive a takeover.
  */
-
-export type Mute = Readonly<{
-  /** Wall clock in milliseconds. */
-  until: number;
-  by: string;
-  why: string;
-}>;
+import type { Mute } from '../../../reports/index.ts';
 
 /** By name of the trigger. */
 export type Mutes = Readonly<Record<string, Mute>>;

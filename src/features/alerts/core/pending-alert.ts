@@ -4,6 +4,7 @@
  */
 import { required } from '../../../base/index.ts';
 import { parseEvent, type PairEvent } from '../../../core/events/index.ts';
+import type { AlertResult } from '../../../reports/index.ts';
 import { EMPTY_ALERT_HISTORY, type AlertHistory } from './alert-history.ts';
 import type { AlertNotice } from './subject-state.ts';
 import type { Trigger } from './trigger-options.ts';
@@ -28,16 +29,6 @@ export type PendingAlert = AlertNotice &
     left?: readonly string[];
   }>;
 
-/** The result of the latest message by one method. `waits`: will be retried. `lost`: will not. */
-export type AlertResult = Readonly<{
-  is: 'sent' | 'waits' | 'lost';
-  /** Wall clock in milliseconds. */
-  at: number;
-  /** Reason for the failure; empty if it was sent. */
-  why: string;
-  /** Time of the last message that was sent; null if there was none. */
-  sentAt: number | null;
-}>;
 type AlertResults = Readonly<Partial<Record<AlertMethod, AlertResult>>>;
 
 export type TriggerRecord = Readonly<{

@@ -17,8 +17,6 @@ import {
   alertMethodsOf,
   escapeMarkup,
   mergedHistory,
-  type AlertResult,
-  type Mute,
   type Mutes,
   type PendingAlert,
   type TriggerRecord,
@@ -26,6 +24,7 @@ import {
 } from '../core/index.ts';
 import type { MailOptions, Trigger, Triggers } from '../options.ts';
 import type { SendResult, Notifier } from '../ports.ts';
+import type { Mute, TriggerStatus } from '../../../reports/index.ts';
 import { MailRateLimiter } from './mail-rate-limiter.ts';
 import { addInstanceHints, buildAlertMessage } from './build-message.ts';
 import { sampleAlerts } from './sample-alert.ts';
@@ -63,26 +62,6 @@ export type AlertCoordinatorDeps = Readonly<{
   activeEvents: () => readonly PairEvent[];
   /** Reports alerts that could not be sent, for the event log. */
   emit: (event: EventPayload) => void;
-}>;
-
-/** A trigger of the profile, as this server knows it. */
-export type TriggerStatus = Readonly<{
-  name: string;
-  /** The event and its conditions, in short. */
-  when: string;
-  ways: readonly Readonly<{
-    way: AlertMethod;
-    /** Without anything that may be a secret. */
-    to: string;
-    /** Number of messages that are still to be sent. */
-    owed: number;
-    /** The result of the latest message; null if this server knows of none. */
-    latest: AlertResult | null;
-  }>[];
-  muted: Mute | null;
-  /** The first of the subjects for which it is firing, and their number. */
-  open: readonly Readonly<{ subject: string; since: number; queue?: string }>[];
-  openCount: number;
 }>;
 
 const LISTED_MAX = 10;

@@ -12,12 +12,12 @@ import {
   digestOf,
   type AlertMethod,
   type AlertNotice,
-  type AlertResult,
   type PendingAlert,
   type TriggerRecord,
 } from '../core/index.ts';
 import type { Trigger } from '../options.ts';
 import type { SendResult } from '../ports.ts';
+import type { AlertResult } from '../../../reports/index.ts';
 import { Outbox, type OutboxDeps } from './outbox.ts';
 
 export type AlertQueueDeps = Pick<OutboxDeps, 'clock' | 'mailLimit' | 'onFailed'> &

@@ -10,11 +10,11 @@ import {
   haveCommonSubject,
   isAboutPair,
   type AlertMethod,
-  type AlertResult,
   type PendingAlert,
 } from '../core/index.ts';
 import type { Trigger } from '../options.ts';
 import type { SendResult } from '../ports.ts';
+import type { AlertResult } from '../../../reports/index.ts';
 import type { MailPermit, MailRateLimiter, MailSender } from './mail-rate-limiter.ts';
 
 /** Maximum length of a reason, because a mail server may return a long text. */

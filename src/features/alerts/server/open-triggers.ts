@@ -1,5 +1,4 @@
 /** Opens the triggers of the profile on this server. */
-import type { ReportedStatus } from '../../../core/verdict/index.ts';
 import type { Clock } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import { MUTES_KEY, parseMutes, triggerRecordKey, type Mutes } from '../core/index.ts';
@@ -15,6 +14,7 @@ import { AlertCoordinator, type AlertRole } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { InternalPublish } from '../../../server/internal-publish.ts';
 import { COMMIT_MS_MAX } from '../../../server/commit-timeout.ts';
+import type { ReportedStatus } from '../../../reports/index.ts';
 
 /** Time after which Lockstep forgets a trigger that is no longer in any profile. */
 const RETENTION_MS = 7 * 86_400_000;

@@ -5,6 +5,7 @@ import { exactDurationText } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import { MUTE_MS_MAX, MUTES_KEY, mutesText, type Mutes } from '../core/index.ts';
 import { triggerApiErrors } from '../../../server/errors.ts';
+import { triggerSchema } from '../../../reports/index.ts';
 import { mutesOf } from './open-triggers.ts';
 import {
   doneResult,
@@ -18,32 +19,7 @@ export const triggersEndpoint = endpoint({
   meaning: 'Lists the triggers of this server and the results of their alerts.',
   responseSchema: z.object({
     isServing: z.boolean(),
-    triggers: listOf(
-      z.object({
-        name: z.string(),
-        when: z.string().describe('The event and its conditions.'),
-        ways: listOf(
-          z.object({
-            way: z.enum(['email', 'script', 'webhook', 'message']),
-            to: z.string().describe('Addresses, a program, a host or a topic, without secrets.'),
-            owed: z.number().describe('Number of alerts that are still to be sent.'),
-            latest: z
-              .object({
-                is: z.enum(['sent', 'waits', 'lost']).describe('waits: will be retried. lost: will not.'),
-                at: timestamp,
-                why: z.string(),
-                sentAt: timestamp.nullable().describe('When an alert was last sent; null if never.'),
-              })
-              .nullable(),
-          }),
-        ),
-        open: listOf(
-          z.object({ subject: z.string(), since: timestamp, queue: z.string().optional() }),
-        ).describe('The first subjects for which it is firing on this server.'),
-        openCount: z.number(),
-        muted: z.object({ until: timestamp, by: z.string(), why: z.string() }).nullable(),
-      }),
-    ),
+    triggers: listOf(triggerSchema),
   }),
   handle: ({ pair, triggers }) => ({ isServing: serves(pair.state), triggers: triggers.list() }),
 });

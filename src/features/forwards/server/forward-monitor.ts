@@ -13,10 +13,13 @@ import {
 } from '../../../runtime/monitor/index.ts';
 import { triggerThresholds } from '../../alerts/core/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
-import { dropReasonsText, forwardFindings, type ForwardFinding } from '../../../core/verdict/index.ts';
+import { dropReasonsText } from '../../../core/verdict/index.ts';
 import { withOtherProfile, type ForwardAdmin, type ForwardStatus } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
+
+/** What counts only once it has lasted. */
+type ForwardFinding = 'notRunning' | 'standbyBlocked';
 
 /** Shorter interruptions are not reported. */
 const OUTAGE_MS_MIN = 60_000;
@@ -115,7 +118,7 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
         : Math.min(Math.floor(roomMs / HOUR_MS), FORWARD_HOURS_MAX);
     const notices = [
       ...(lasts('standbyBlocked') ? [`the standby could not take it over: ${status.blocked ?? ''}`] : []),
-      ...(findings.has('forwardMissing') ? [status.missing] : []),
+      ...(status.missing === undefined ? [] : [status.missing]),
     ];
     const isFilling = isSlow || present !== 'runs';
     const size = { waiting, aside, hours: isFilling ? hours : FORWARD_HOURS_MAX };
@@ -146,7 +149,10 @@ export class ForwardMonitor extends ConditionMonitor<Reported> {
   #observe(status: ForwardStatus): Observation {
     const [{ clock }, { name, waiting }] = [this.#deps, status];
     const [at, before] = [clock.now(), this.#observed.get(name)];
-    const found = forwardFindings(status, clock.wall());
+    const found = [
+      ...(status.state === 'runs' ? [] : ['notRunning' as const]),
+      ...(status.state === 'runs' && status.blocked !== undefined ? ['standbyBlocked' as const] : []),
+    ];
     const isGrowing =
       before !== undefined && !found.includes('notRunning') && waiting > before.shortest.waiting;
     const findings = new Map(found.map((one) => [one, before?.findings.get(one) ?? at]));

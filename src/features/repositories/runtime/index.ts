@@ -4,5 +4,4 @@
  */
 export { Repositories } from './repositories.ts';
 export { RepositoryFileSync } from './repository-file-sync.ts';
-export { type RepositoryView } from './repository-context.ts';
 export { type RepositoryRole } from './role-task.ts';

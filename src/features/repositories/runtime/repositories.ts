@@ -1,14 +1,10 @@
 /** All repositories of a server, and its handlers for the other server's requests about them. */
 import type { PeerRpc } from '../../../ports/index.ts';
+import type { RepositoryView } from '../../../reports/index.ts';
 import { encodeFiles } from './file-stream.ts';
 import { throttleTransfer, type FrameBacklog } from './transfer-throttle.ts';
 import type { AsideFileRef, RepositoryFileSync } from './repository-file-sync.ts';
-import {
-  REPOSITORY_SUBJECTS,
-  type StandbyChanges,
-  type SyncOffer,
-  type RepositoryView,
-} from './repository-context.ts';
+import { REPOSITORY_SUBJECTS, type StandbyChanges, type SyncOffer } from './repository-context.ts';
 import type { RepositoryRole } from './role-task.ts';
 
 export class Repositories {

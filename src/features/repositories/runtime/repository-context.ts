@@ -5,6 +5,7 @@ import type { Difference, Manifest, Generation } from '../core/index.ts';
 import type { RepositorySettings, SynchronisationOptions } from '../options.ts';
 import type { SyncedDirectory } from '../ports.ts';
 import type { PeerRpc } from '../../../ports/index.ts';
+import type { RepositoryView } from '../../../reports/index.ts';
 import type { Installer } from './installer.ts';
 import type { Inventory } from './inventory.ts';
 import type { RoleTask } from './role-task.ts';
@@ -93,27 +94,6 @@ export type FirstCopy = {
   /** The hash of the other server's list with which this directory was filled; null if it was not. */
   filled: string | null;
 };
-
-/** The status of a repository on one server. */
-export type RepositoryView = Readonly<{
-  name: string;
-  path: string;
-  sync: string;
-  state: 'alike' | 'copying' | 'changed' | 'waits' | 'stopped' | 'shared' | 'empty';
-  /** One sentence for people. */
-  text: string;
-  /** The generation of the list that both servers know; 0 if there is none yet. */
-  generation: number;
-  files: number;
-  bytes: number;
-  /** Start of the last scan that found nothing left to do, in wall-clock milliseconds. */
-  checkedAt: number;
-  /** Files here that differ from that list. */
-  different: Readonly<{ count: number; paths: readonly string[] }>;
-  coming: Readonly<{ files: number; bytes: number }>;
-  /** Files that can't be copied, with the reason. */
-  leftOut: Readonly<Record<string, string>>;
-}>;
 
 /** Updates the view with everything that has changed. */
 export type ViewUpdater = (

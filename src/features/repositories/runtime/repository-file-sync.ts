@@ -15,6 +15,7 @@ import {
 } from '../core/index.ts';
 import type { Bytes } from '../../../ports/index.ts';
 import type { FileContent, SetAsideFile } from '../ports.ts';
+import type { RepositoryView } from '../../../reports/index.ts';
 import { repositoryErrors } from './errors.ts';
 import { isFirstCopyDue } from './first-copy.ts';
 import { RepositoryFollower } from './repository-follower.ts';
@@ -27,7 +28,6 @@ import {
   type FirstCopy,
   type SyncOffer,
   type OfferResponse,
-  type RepositoryView,
   type ViewUpdater,
   type RepositoryContext,
 } from './repository-context.ts';

@@ -10,15 +10,7 @@ import {
 } from '../../../admin/index.ts';
 import { errorText, SERVERS } from '../../../base/index.ts';
 import { doneResult, endpoint, refusedInThisState } from '../../../server/api/admin-endpoint.ts';
-
-export const repositorySummaryFields = {
-  name: z.string(),
-  state: z.enum(['alike', 'copying', 'changed', 'waits', 'stopped', 'shared', 'empty']),
-  text: z.string(),
-  generation: z
-    .number()
-    .describe('Generation of the list of files that both servers have; 0 if there is none yet.'),
-};
+import { repositorySchema } from '../../../reports/index.ts';
 
 export const repositoriesEndpoint = endpoint({
   role: 'look',
@@ -27,19 +19,7 @@ export const repositoriesEndpoint = endpoint({
   responseSchema: z.union([
     z.object({
       server: serverNameSchema,
-      repositories: listOf(
-        z.object({
-          ...repositorySummaryFields,
-          path: z.string(),
-          sync: z.string(),
-          files: z.number(),
-          bytes: z.number(),
-          checkedAt: timestamp,
-          different: z.object({ count: z.number(), paths: listOf(z.string()) }),
-          coming: z.object({ files: z.number(), bytes: z.number() }),
-          leftOut: z.record(z.string(), z.string()).describe('Files that are not copied, with the reason.'),
-        }),
-      ),
+      repositories: listOf(repositorySchema),
     }),
     z.object({
       server: serverNameSchema,

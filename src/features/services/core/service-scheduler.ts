@@ -3,6 +3,7 @@
  * order, each after the one before it has started. They stop at the same time, unless one depends on another. The
  * class is pure: it learns what happens to programs, and returns effects for them.
  */
+import type { ServiceView } from '../../../reports/index.ts';
 import {
   applyNewFiles,
   applyOverride,
@@ -56,30 +57,14 @@ export type ProcessExit = Readonly<{
   by: 'itself' | 'order' | 'lease' | 'missing';
 }>;
 
-export type ServiceState =
-  | 'runs'
-  | 'begins'
-  | 'ends'
-  /** It can't be stopped, so it can't start anywhere else. */
-  | 'stuck'
-  /** It has exited with 0. */
-  | 'done'
-  | 'failed'
-  /** An operator has stopped it, or has not started it yet. */
-  | 'stopped'
-  /** It will start here. Either the other server may still have it, or it is about to be restarted. */
-  | 'waits'
-  | 'stands by';
+/**
+ * `stuck`: it can't be stopped, so it can't start anywhere else. `done`: it has exited with 0. `stopped`: an operator has
+ * stopped it, or has not started it yet. `waits`: the other server may still have it, or it is about to be restarted.
+ */
+export type ServiceState = ServiceView['state'];
 
-export type ServiceStatus = Readonly<{
-  name: string;
-  state: ServiceState;
-  /** A time of the clock that the caller uses. */
-  since: number;
-  /** The token of the running program; null if none is running. */
-  token: number | null;
-  why: string;
-}>;
+/** `since`: a time of the clock that the caller uses. */
+export type ServiceStatus = Pick<ServiceView, 'name' | 'state' | 'since' | 'token' | 'why'>;
 
 export class ServiceScheduler {
   #services: ServiceDefinitions = {};

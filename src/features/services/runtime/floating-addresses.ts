@@ -6,16 +6,8 @@ import type { Log } from '../../../base/index.ts';
 import type { EventPayload } from '../../../core/events/index.ts';
 import type { Addresses } from '../core/index.ts';
 import type { InterfaceAddress, Programs } from '../ports/index.ts';
+import type { FloatingAddressStatus } from '../../../reports/index.ts';
 import { serviceErrors } from './errors.ts';
-
-/** `is`: here, gone, foreign or failed. */
-export type FloatingAddressStatus = Readonly<{
-  name: string;
-  address: string;
-  interface: string;
-  is: string;
-  why: string;
-}>;
 
 type FloatingAddressesDeps = Readonly<{
   addresses: Addresses;

@@ -20,8 +20,9 @@ import {
 } from '../core/index.ts';
 import type { PeerRpc } from '../../../ports/index.ts';
 import type { FolderObstacle, ProgramSpec, Programs, ServiceRegistry } from '../ports/index.ts';
+import type { FloatingAddressStatus, ServiceView } from '../../../reports/index.ts';
 import { serviceErrors, type ServiceErrorCode } from './errors.ts';
-import { FloatingAddresses, type FloatingAddressStatus } from './floating-addresses.ts';
+import { FloatingAddresses } from './floating-addresses.ts';
 import { LastingConditions } from './lasting-conditions.ts';
 import { nameOfOwner } from './pair-registry.ts';
 import { RegisteredServices } from './registered-services.ts';
@@ -67,17 +68,6 @@ export type ServiceRunnerDeps = Readonly<{
    */
   reportHealth?: (result: CheckResult) => void;
 }>;
-
-/** `since`: wall-clock time. */
-export type ServiceView = ServiceStatus &
-  Readonly<{
-    /** For how long no other server can have the service; 0 if this server does not have it. */
-    holdsForMs: number;
-    /** Since when it should have been running, although no server is known to run it. */
-    missingSince?: number;
-    /** It is running, but the files of its folder wait. `why` has the reason. */
-    isBlocked?: boolean;
-  }>;
 
 export class ServiceRunner {
   readonly #deps: ServiceRunnerDeps;

@@ -4,25 +4,7 @@ import { listOf, resultSchema } from '../../../admin/index.ts';
 import { serves } from '../../../core/pair/index.ts';
 import { serviceApiErrors } from '../../../server/errors.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
-
-export const serviceSchema = z.object({
-  name: z.string(),
-  state: z.enum(['runs', 'begins', 'ends', 'stuck', 'done', 'failed', 'stopped', 'waits', 'stands by']),
-  since: z.number(),
-  token: z.number().nullable().describe('Token of the running program; null if none is running.'),
-  why: z.string(),
-  holdsForMs: z
-    .number()
-    .describe('Time for which this server is guaranteed to keep the service; 0 if it does not have it.'),
-  missingSince: z
-    .number()
-    .optional()
-    .describe('Since when it should have been running, although no server is known to run it.'),
-  isBlocked: z
-    .boolean()
-    .optional()
-    .describe('It is running, but the files of its folder wait. `why` has the reason.'),
-});
+import { serviceSchema } from '../../../reports/index.ts';
 
 export const servicesEndpoint = endpoint({
   role: 'look',

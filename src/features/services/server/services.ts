@@ -14,16 +14,11 @@ import type { ServiceRegistry } from '../ports/index.ts';
 import type { Profile, RunningProfile } from '../../../profile/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
-import {
-  type FloatingAddressStatus,
-  type ServiceView,
-  memberId,
-  PairRegistry,
-  ServiceRunner,
-} from '../runtime/index.ts';
+import { memberId, PairRegistry, ServiceRunner } from '../runtime/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
 import type { InternalPublish } from '../../../server/internal-publish.ts';
 import type { Repositories } from '../../repositories/runtime/index.ts';
+import type { FloatingAddressStatus, ServiceView } from '../../../reports/index.ts';
 import { RequiredRepositories } from './required-repositories.ts';
 import type { MetadataUpdates } from '../../../server/metadata-updates.ts';
 import { databaseRegistry, servicePrograms, wardenDirectory } from './adapters.ts';

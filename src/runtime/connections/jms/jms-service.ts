@@ -2,8 +2,9 @@
  * The JMS layer in one server: the broker's rules for all protocols but MQTT. This file has the data that their
  * connections share, and what concerns all of them. Nothing in this directory knows a protocol's frames.
  */
+import type { MemoryUse } from '../../../reports/index.ts';
 import { Conversions } from './conversions.ts';
-import { required, type JmsProtocol, type MemoryUse } from '../../../base/index.ts';
+import { required, type JmsProtocol } from '../../../base/index.ts';
 import { accessErrors, describeClient } from '../../access/index.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionContext } from '../connection-context.ts';

@@ -5,8 +5,8 @@
  * calculated once. Facts are processed as in the driver: immediately, or after the step in progress. Source:
  * `runtime/pair/driver.ts`.
  */
-import { required, type ServerName } from '../../../base/index.ts';
-import type { PairFact, PairContext, PairEffect, StateName } from '../../../core/pair/index.ts';
+import { required, type ServerName, type StateName } from '../../../base/index.ts';
+import type { PairFact, PairContext, PairEffect } from '../../../core/pair/index.ts';
 import type { Clause, ExplorerSettings } from '../settings.ts';
 import type { ChannelChange } from '../world/channel.ts';
 import { viewOf } from '../world/journal.ts';

@@ -3,7 +3,7 @@
  * up, because a step of xstate takes as long as a hundred look-ups. A machine is represented by a number that
  * stands for its complete state, including running timers.
  */
-import { required, type ServerName } from '../../../base/index.ts';
+import { required, type ServerName, type StateName } from '../../../base/index.ts';
 import {
   firstStep,
   contextOf,
@@ -18,7 +18,6 @@ import {
   type PairEffect,
   type PairSnapshot,
   type PairStep,
-  type StateName,
   type TimerFact,
 } from '../../../core/pair/index.ts';
 import { Interner } from './interner.ts';

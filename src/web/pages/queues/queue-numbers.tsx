@@ -1,12 +1,13 @@
 /** The top of a queue's page: why it is not moving, and its numbers. */
 import type { JSX, ComponentChildren } from 'preact';
 import { countWithNoun } from '../../../base/index.ts';
-import { isQueueReportFull, queueRemarks, rateText, type QueueCounts } from '../../../core/verdict/index.ts';
+import { isQueueReportFull, queueRemarks, rateText } from '../../../core/verdict/index.ts';
 import { Card, NumberTiles } from '../../components/index.ts';
 import { asSentence, countText, localDateText, sizeText } from '../../format.ts';
 import { withInstanceHint } from '../../instance-hint.ts';
 import { ageText, isStallWanted, knownText, type QueueRow } from '../../named-queues.tsx';
 import { activeServer, isStale, latestPair } from '../../state.ts';
+import type { QueueCounts } from '../../../reports/index.ts';
 import { creationWarnings } from './queue-form.tsx';
 
 /** `children`: buttons that lead to the next step. */

@@ -1,9 +1,9 @@
 /** Reads a watch of the active server by long polling. If it is interrupted, as by a failover, a new one starts. */
-import type { MessageView } from '../../../base/index.ts';
 import type { ApiRequestBody } from '../../../admin/index.ts';
 import type { Endpoints } from '../../../server/index.ts';
 import { ApiError, NoResponseError, post } from '../../api.ts';
 import type { ResponseTo } from '../../responses.ts';
+import type { MessageView } from '../../../reports/index.ts';
 
 export type WatchEvents = Readonly<{
   started: () => void;

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { countWithNoun, type MessageView } from '../../../base/index.ts';
+import { countWithNoun } from '../../../base/index.ts';
 import {
   Button,
   Card,
@@ -15,6 +15,7 @@ import {
   type TableColumn,
 } from '../../components/index.ts';
 import { asSentence, timeText } from '../../format.ts';
+import type { MessageView } from '../../../reports/index.ts';
 import { followWatch } from './follow-watch.ts';
 
 const ROWS_MAX = 100;

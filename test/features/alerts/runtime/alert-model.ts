@@ -3,9 +3,7 @@
  * monitor and triggers of two servers in virtual time, and judges by the e-mails alone.
  */
 import assert from 'node:assert/strict';
-import type { ServerStatus } from '../../../../src/admin/index.ts';
 import { otherServer, SERVERS, type ServerName } from '../../../../src/base/index.ts';
-import type { QueueReport } from '../../../../src/core/verdict/index.ts';
 import type { Trigger } from '../../../../src/features/alerts/options.ts';
 import type { AlertMessage, SendResult } from '../../../../src/features/alerts/ports.ts';
 import { AlertCoordinator } from '../../../../src/features/alerts/runtime/index.ts';
@@ -15,6 +13,7 @@ import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
 import { ORDERS } from '../../../support/samples/forward-status.ts';
 import { active, passive } from '../../../support/samples/server-status.ts';
+import type { ServerStatus, QueueReport } from '../../../../src/reports/index.ts';
 import { MAIL, MINUTE, SENT, unprotected } from './alert-pair.ts';
 import { guard } from '../../../support/strict-guard.ts';
 

@@ -1,44 +1,6 @@
 /** Lists the facts of a message as names and values, in the same words for the terminal and the web console. */
-import { bytesText, dateText } from './format.ts';
-import { bytesFromBase64, payloadPreview, visibleText } from './payload-text.ts';
-
-/** A message as the admin API returns it. `server/api/message-view.ts` describes the fields. */
-export type MessageView = Readonly<{
-  topic: string;
-  at: number | null;
-  bytes: number;
-  qos: number;
-  isRetained: boolean;
-  expiresAt: number | null;
-  format?: 'amqp' | undefined;
-  deliverAt?: number | undefined;
-  jms?: JmsView | undefined;
-  properties: Readonly<{
-    isText: boolean;
-    contentType: string | null;
-    responseTopic: string | null;
-    correlationData: string | null;
-    user: readonly Readonly<{ name: string; value: string }>[];
-    isCut: boolean;
-  }>;
-  payload: string;
-  isCut: boolean;
-}>;
-
-/** An AMQP message as a JMS consumer sees it. */
-export type JmsView = Readonly<{
-  type: string;
-  destination: string;
-  messageId: string | null;
-  correlationId: string | null;
-  replyTo: string | null;
-  jmsType: string | null;
-  timestamp: number | null;
-  isPersistent: boolean;
-  priority: number;
-  properties: readonly Readonly<{ name: string; type: string; value: string }>[];
-  isCut: boolean;
-}>;
+import { bytesFromBase64, bytesText, dateText, payloadPreview, visibleText } from '../base/index.ts';
+import type { JmsView, MessageView } from './messages.ts';
 
 type OptionalFact = readonly [name: string, value: string | null];
 type Fact = readonly [name: string, value: string];
