@@ -62,6 +62,8 @@ export class DiskSpaceMonitor {
   readonly #deps: DiskSpaceMonitorDeps;
   /** The free space at the last check, less the data that has arrived since. */
   #left = Infinity;
+  /** The data that has arrived since the last check. */
+  #taken = 0;
   #reserve = 0;
   #isScant = false;
   #disk: DiskSpace | null = null;
@@ -86,6 +88,7 @@ export class DiskSpaceMonitor {
 
   /** Counts entries that are about to be written. */
   taken(bytes: number): void {
+    this.#taken += bytes;
     this.#left -= TIMES_WRITTEN * bytes;
     if (this.#left < this.#reserve && this.#checking === null && !this.isShort) void this.#check();
   }
@@ -114,6 +117,11 @@ export class DiskSpaceMonitor {
    */
   mayBeFull(pendingBytes: number): boolean {
     return !this.isShort && this.#left - TIMES_WRITTEN * pendingBytes < this.#reserve;
+  }
+
+  /** Returns true if these entries and those since the last check might not fit, had another program left only the reserve. */
+  isOutdatedFor(bytes: number): boolean {
+    return this.#disk !== null && TIMES_WRITTEN * (this.#taken + bytes) > this.#reserve / 2;
   }
 
   /** Returns false if entries of this size don't fit even into the reserve, after the store has freed what it can. */
@@ -152,7 +160,7 @@ export class DiskSpaceMonitor {
   async #isEnough(): Promise<boolean | null> {
     const { bounds, diskSpace, unsaved } = this.#deps;
     const found = await diskSpace();
-    this.#disk = found;
+    [this.#disk, this.#taken] = [found, 0];
     if (found === null) {
       this.#left = Infinity;
       return null;

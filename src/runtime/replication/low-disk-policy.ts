@@ -145,7 +145,10 @@ export class LowDiskPolicy {
    * than fits. Returns null if there is plenty of space.
    */
   checkFit(bytes: number): Promise<boolean> | null {
-    return this.#monitor.isShort || this.#monitor.mayBeFull(bytes) ? this.#monitor.fits(bytes) : null;
+    const monitor = this.#monitor;
+    return monitor.isShort || monitor.mayBeFull(bytes) || monitor.isOutdatedFor(bytes)
+      ? monitor.fits(bytes)
+      : null;
   }
 
   #evaluatePeer(): void {
