@@ -10,9 +10,13 @@ import type { Checker, CheckerView } from './checker.ts';
 /** A delivery can wait for a few commits, and for a turn. Both limits must be passed. */
 const WAIT_MAX = { commits: 10, ms: 1_000 } as const;
 
-/** `lastSeq`: the commits up to it don't count, because any number of them can be on a slow line already. */
-type Start = Readonly<{ since: number; lastSeq: number }>;
-type Waiting = Start & Readonly<{ member: GroupMember; number: number }> & { commits: number };
+/** The delivery bounds may have to be raised, and an earlier change of them may still be on its way. */
+const ROUND_TRIPS = 2;
+
+/** `lastSeq`: ends the present round trip. Any number of entries can be on a slow line already. */
+type Start = { readonly since: number; lastSeq: number };
+type Waiting = Start &
+  Readonly<{ member: GroupMember; number: number }> & { roundTrips: number; commits: number };
 
 export function consumersServed({ pair }: CheckerView): Checker {
   const waitingAt = new WeakMap<ServerCore, Waiting | null>();
@@ -27,6 +31,10 @@ export function consumersServed({ pair }: CheckerView): Checker {
           : queue && firstDue(queue, { since: now, lastSeq: server.replication.replica.lastSeq });
       waitingAt.set(server, waiting);
       if (waiting === null || seq <= waiting.lastSeq) return null;
+      if ((waiting.roundTrips += 1) < ROUND_TRIPS) {
+        waiting.lastSeq = server.replication.replica.lastSeq;
+        return null;
+      }
       if ((waiting.commits += 1) < WAIT_MAX.commits || now - waiting.since < WAIT_MAX.ms) return null;
       return `message ${waiting.number} of ${MIXED_QUEUE} is available, but ${waiting.member.clientId} does not get it`;
     },
@@ -36,7 +44,7 @@ export function consumersServed({ pair }: CheckerView): Checker {
 function firstDue(queue: Queue, start: Start): Waiting | null {
   for (const { number } of queue.messages.since(0))
     for (const [member] of queue.members)
-      if (isDue(queue, member, number)) return { ...start, member, number, commits: 0 };
+      if (isDue(queue, member, number)) return { ...start, member, number, roundTrips: 0, commits: 0 };
   return null;
 }
 

@@ -24,7 +24,10 @@ export function formatsFollowRule({ pair, upgrade }: CheckerView): Checker {
     onCommit: (server, { seq }) => {
       const other = otherServer(server.me);
       const mayBeNew = seq > (lastOldSeq.get(server) ?? Infinity);
-      return mayBeNew && server.pair.upgradePeer?.role === 'standby' && !hasRecorded(other)
+      // The standby may have lost its store while its answer was on the way.
+      const hasStandby =
+        server.pair.upgradePeer?.role === 'standby' && pair.machines[other].disk.current !== null;
+      return mayBeNew && hasStandby && !hasRecorded(other)
         ? `entry ${seq} may have new operations, but the store of the ${other} does not say so`
         : whyEarly(server);
     },

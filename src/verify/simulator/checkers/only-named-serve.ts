@@ -9,7 +9,7 @@ import type { Checker, CheckerView } from './checker.ts';
 
 export function onlyNamedServe({ pair }: CheckerView): Checker {
   const serving = new Map<string, string>();
-  /** The claims that the record named at their server's last step. */
+  /** The servers that the record named at their last step. */
   const named = new Set<string>();
   const isNamed = ({ me, replication }: ServerCore): boolean => {
     const reading = pair.lockBackend.reading();
@@ -19,18 +19,16 @@ export function onlyNamedServe({ pair }: CheckerView): Checker {
   return {
     guarantee: 'only a server in the record becomes active',
     onTransition: (server) => {
-      const { claim } = server.pair.context;
-      if (claim === null || serving.get(server.me) === claim.claimId) return null;
-      if (isNamed(server)) named.add(claim.claimId);
+      if (isNamed(server)) named.add(server.me);
       // A block that is damaged after the claim's write says nothing against the claim.
-      else if (pair.lockBackend.reading().kind !== 'damaged') named.delete(claim.claimId);
+      else if (pair.lockBackend.reading().kind !== 'damaged') named.delete(server.me);
       return null;
     },
     onCommit: (server) => {
       const { claim } = server.pair.context;
       if (claim === null || serving.get(server.me) === claim.claimId) return null;
       serving.set(server.me, claim.claimId);
-      if (isNamed(server) || named.has(claim.claimId)) return null;
+      if (isNamed(server) || named.has(server.me)) return null;
       return `the ${server.me} is active in epoch ${claim.epoch} although the record does not name its store`;
     },
   };

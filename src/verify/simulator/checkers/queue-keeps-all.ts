@@ -93,8 +93,13 @@ class QueueAudit {
     const dropped = droppedFrom(name, drops);
     const wrong =
       // A full queue that refuses messages still drops those with QoS 0, which nobody acknowledges.
-      wrongDrops(name, drops, account.isRefusing === true ? [...reasons, 'full'] : reasons) ??
-      wrongDrops(deadLetterQueueOf(name), drops, reasons.includes('disk') ? ['disk'] : []);
+      wrongDrops(
+        name,
+        drops,
+        account.isRefusing === true
+          ? [...reasons, 'full', ...(wasDiskFull ? ['disk' as const] : [])]
+          : reasons,
+      ) ?? wrongDrops(deadLetterQueueOf(name), drops, reasons.includes('disk') ? ['disk'] : []);
     if (wrong !== null) return wrong;
     const present = new Set([name, deadLetterQueueOf(name)].flatMap((queue) => idsIn(broker, queue)));
     const missing = account

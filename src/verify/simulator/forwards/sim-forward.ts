@@ -75,6 +75,10 @@ export class SimForward implements QueueAccount {
     ];
   }
 
+  get isRefusing(): boolean {
+    return (this.plan.source?.queue.settings.bounds.whenFull ?? this.plan.settings.limits.full) === 'refuse';
+  }
+
   get dropsNewestAt(): number {
     const { messagesMax, full } = this.plan.settings.limits;
     return this.plan.source === undefined && messagesMax > 0 && full === 'dropNewest'
