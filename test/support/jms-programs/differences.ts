@@ -319,8 +319,8 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'client',
-    what: 'If a connection is lost again while the client restores it, a consumer can stop getting messages',
-    why: 'The client restores it with a prefetch of 0, and may fail to raise that. The messages stay in the queue. Disconnect the client with `lockstep clients disconnect`',
+    what: 'If a connection is lost just after a takeover, a consumer can stop getting messages',
+    why: 'The client restores it with a prefetch of 0, and may fail to raise that. A server that has known the consumer before raises it after 2 s. The messages stay in the queue. Disconnect the client with `lockstep clients disconnect`',
   },
   {
     kind: 'client',

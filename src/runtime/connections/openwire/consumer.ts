@@ -29,6 +29,7 @@ import type { Refusal } from '../jms/errors.ts';
 import type { LinkNode } from '../jms/link.ts';
 import type { ClientTransaction } from '../jms/transactions.ts';
 import { FAILURES } from '../jms/xa-errors.ts';
+import { RESTORE_MS } from './earlier-prefetches.ts';
 import { annotationsFor, causeIn, failedIn, reasonFor } from './dead-letters.ts';
 import { Deliveries, type Delivery } from './deliveries.ts';
 import type { OpenWireHost } from './host.ts';
@@ -88,6 +89,7 @@ export class Consumer extends JmsConsumer {
   /** Null if `#prefetchMax` can't stop the consumer. */
   #limit: PrefetchLimit | null = null;
   #prefetch: number;
+  #cancelRestore: Cancel | null = null;
   #sent = 0;
   /** After it has given up on messages that it had reported as delivered, the client does not report as many further ones. */
   #unreported = 0;
@@ -252,7 +254,14 @@ export class Consumer extends JmsConsumer {
   protected override started(): void {
     this.client.schedule(this);
     if (this.#prefetchMax < Infinity) this.#startLimit();
+    if (this.#prefetch === 0 && this.#host.replay.mayGoOn)
+      this.#cancelRestore = this.client.context.clock.after(RESTORE_MS, () => this.#restorePrefetch());
     this.#events.accept(this);
+  }
+
+  #restorePrefetch(): void {
+    if (this.#prefetch === 0 && this.#pullTimeoutMs === null)
+      this.setPrefetch(this.#host.earlierPrefetches.of(this.#info.consumerId));
   }
 
   /** A replayed consumer has been told before, and may have a prefetch of 0 until its client has recovered. */
@@ -324,6 +333,9 @@ export class Consumer extends JmsConsumer {
   }
 
   protected override stop(end: ConsumerEnd, which?: LostConsumer): void {
+    if (this.#prefetch > 0 && (end === 'lost' || end === 'interrupted'))
+      this.#host.earlierPrefetches.remember(this.#info.consumerId, this.#prefetch);
+    this.#cancelRestore?.();
     this.#endPull();
     this.#repeats.stop();
     this.#window.stop();

@@ -5,6 +5,7 @@ import type { CommandFlow } from '../jms/command-handler.ts';
 import type { Refusal } from '../jms/errors.ts';
 import type { JmsClient } from '../jms/jms-client.ts';
 import type { ResourceManager } from '../jms/resource-manager.ts';
+import type { EarlierPrefetches } from './earlier-prefetches.ts';
 import type { Request } from './answers.ts';
 import type { SinglyRead } from './prefetch-window.ts';
 import type { Replay } from './replay.ts';
@@ -29,6 +30,7 @@ export type OpenWireHost = Readonly<{
   /** Lets the client send to this address, if it is a temporary one. */
   announce: (address: WrittenAddress) => void;
   singlyRead: SinglyRead;
+  earlierPrefetches: EarlierPrefetches;
   switchover: Switchover;
   xa: ResourceManager;
 }>;

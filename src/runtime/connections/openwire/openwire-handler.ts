@@ -20,12 +20,12 @@ import type { JmsClient } from '../jms/jms-client.ts';
 import type { JmsHandlerDeps } from '../jms/jms-handler.ts';
 import { workTimeoutOf } from '../jms/options.ts';
 import type { PartingWords } from '../jms/parting.ts';
+import type { OpenWireHost } from './host.ts';
 import type { Advisories } from './advisories.ts';
 import { answerTo, connectionError, type Request } from './answers.ts';
 import { ConnectedClient } from './connected-client.ts';
-import type { SinglyRead } from './prefetch-window.ts';
 import { Replay } from './replay.ts';
-import type { SwitchingClient, Switchover } from './switchover.ts';
+import type { SwitchingClient } from './switchover.ts';
 
 /** The lower time wins. So a client that has kept its default gets a shorter one, and waits less after a power cut. */
 const INACTIVITY_MS = { clientDefault: 30_000, instead: 5_000 } as const;
@@ -46,7 +46,8 @@ const NO_DUPLEX = unsupported(
 const NO_SHARING = unsupported('several connections on one socket', 'Open a socket for each');
 const LOGGED_OUT = refusal('LS_JMS_LOGIN', 'illegalState', 'the client has closed this connection');
 
-type Shared = Readonly<{ advisories: Advisories; singlyRead: SinglyRead; switchover: Switchover }>;
+type Shared = Readonly<{ advisories: Advisories }> &
+  Pick<OpenWireHost, 'singlyRead' | 'earlierPrefetches' | 'switchover'>;
 
 export class OpenWireHandler extends CommandHandler<Command> implements SwitchingClient {
   protected readonly decoder = new OpenWireDecoder();
@@ -253,7 +254,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
     { connectionId, isFaultTolerant, isReconnect, ...request }: CommandOf<'ConnectionInfo'>,
     format: WireFormat,
   ): void {
-    const { advisories, singlyRead, switchover } = this.#shared;
+    const { advisories, ...shared } = this.#shared;
     const { amqp, clock, pairClock } = this.deps.context;
     const ms = this.#agreedMs(format);
     let sequence = Math.floor(pairClock.now()) * SEQUENCES_PER_MS;
@@ -275,8 +276,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
         nextSequence: () => (sequence += 1),
         reconnect: () => this.#closeAfter(SETTLE_MS),
         announce: (address) => advisories.announce(client.owner.user, address),
-        singlyRead,
-        switchover,
+        ...shared,
         xa: this.deps.xa,
       },
       advisories,
@@ -288,7 +288,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
     this.connection.setKeepAliveTimeout(
       2 * (format.inactivityMs === INACTIVITY_MS.clientDefault ? amqp.idleTimeout : ms),
     );
-    switchover.clients.add(this);
+    shared.switchover.clients.add(this);
     this.#answer(request);
   }
 

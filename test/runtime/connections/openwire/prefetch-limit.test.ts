@@ -101,3 +101,33 @@ test('a replayed consumer is told nothing, and its repeated pull does not stop i
   await pair.run(6_000);
   expect(historyOf(client)).toBe('.'.repeat(before + 2));
 });
+
+test.each([
+  { earlier: 1_000, gets: ['a', 'b'] },
+  { earlier: 0, gets: [] },
+])(
+  'a consumer that had the prefetch $earlier and is restored with 0 for good gets $gets',
+  async ({ earlier, gets }) => {
+    const pair = await AmqpPair.start({ queues: queuesFrom({ q: { from: [] } }) });
+    const first = await OpenWireClient.connect(pair);
+    const consumer = {
+      kind: 'ConsumerInfo',
+      consumerId: first.consumerId,
+      destination: splitAddress('q'),
+    } as const;
+    await first.request({ ...consumer, prefetch: earlier });
+    let client = first;
+    // The second connection is lost too.
+    for (let cuts = 0; cuts < 2; cuts += 1) {
+      client.socket.close();
+      client = new OpenWireClient(pair, first.id);
+      const connectionId = { kind: 'ConnectionId', connection: first.id } as const;
+      client.write({ kind: 'ConnectionInfo', connectionId, isFaultTolerant: true, isReconnect: true });
+      await client.request({ ...consumer, prefetch: 0 });
+    }
+    await pair.fill('q', 'a', 'b');
+    expect(client.texts).toEqual([]);
+    await pair.run(3_000);
+    expect(client.texts).toEqual(gets);
+  },
+);
