@@ -41,7 +41,7 @@ export const adminErrors = {
   LS_ADMIN_LINK: () =>
     'this link was used before, or is older than ten minutes. Run `lockstep web` for a new one, or sign in with your password',
   LS_ADMIN_EARLY: () =>
-    "this server can't sign anyone in yet, because it does not have the data of the pair. Sign in on the page of the other server",
+    "this server can't sign anyone in yet, because it does not have the data of the pair. Use the other server",
   LS_ADMIN_VIEWERS: () => '16 pages of the web console are already open on this server. Close one of them',
   LS_ADMIN_PATH: (path: string) => `there is nothing at ${path}`,
   LS_ADMIN_METHOD: (path: string, wanted: string) => `${path} requires ${wanted}`,

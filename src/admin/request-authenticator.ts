@@ -40,8 +40,12 @@ export function createRequestAuthenticator({
       throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS(!isOperatorLogin));
     const principal = byPairToken(secret, request);
     if (principal !== null) return principal;
-    if (isToken(credential)) return requireLogin(operatorAuthenticator.byToken(credential));
-    return isOperatorLogin ? byPassword(operatorAuthenticator, credential, request) : null;
+    if (!isOperatorLogin) return null;
+    const logIn = (): Principal | Promise<Principal> =>
+      isToken(credential)
+        ? requireLogin(operatorAuthenticator.byToken(credential))
+        : byPassword(operatorAuthenticator, credential, request);
+    return operatorAuthenticator.awaitAccounts?.()?.then(logIn) ?? logIn();
   };
 }
 

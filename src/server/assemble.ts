@@ -22,6 +22,7 @@ import { CheckGuard } from '../runtime/monitor/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import type { MemoryReport } from '../reports/index.ts';
+import { isVirgin } from '../core/pair/index.ts';
 import { recordInterrupted } from './api/message-audit.ts';
 import { AddressMonitor } from './clients/address-monitor.ts';
 import { AwayTimes } from './clients/away-times.ts';
@@ -288,6 +289,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     directoryOperators,
     metadata,
     changes,
+    mayLackState: () => pair.state === 'PASSIVE_SYNC' || isVirgin(replication.replica.view()),
     time,
     passwordVerifier: new PasswordVerifier(new NodeScrypt(), secret, deps.semaphore),
     trustedAddresses: openTrustedAddresses(profile.store.path),

@@ -11,6 +11,8 @@ import {
   type ApiRefusal,
   type Principal,
   type Permissions,
+  AdminError,
+  adminErrors,
 } from '../../admin/index.ts';
 import { grantsText, LIMITS, type Clock, type Log } from '../../base/index.ts';
 import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
@@ -23,6 +25,8 @@ import type { TrustedAddressStore } from './trusted-addresses.ts';
 import type { MetadataUpdates } from '../metadata-updates.ts';
 
 const FINGERPRINT_LENGTH = 16;
+/** A small state is copied within this time. */
+const [COPY_MS, POLL_MS] = [10_000, 50] as const;
 
 /** An operator in the metadata. */
 type StoredOperator = Readonly<
@@ -41,6 +45,8 @@ type ParsedOperators = Readonly<{ text: string; operators: Operators; users: Rea
 export type OperatorAccountsDeps = Readonly<{
   metadata: Pick<ReplicatedMetadata, 'read'>;
   changes: MetadataUpdates;
+  /** True while the store is empty, or is being synchronised. */
+  mayLackState: () => boolean;
   passwordVerifier: PasswordVerifier;
   /** Gets the logins whose names are not local. */
   directoryOperators: Pick<DirectoryOperators, 'isEnabled' | 'byPassword'>;
@@ -90,6 +96,18 @@ export class OperatorAccounts implements OperatorAuthenticator {
   /** Must be called on the active server. */
   change(change: OperatorChange): Promise<ApiRefusal | Done> {
     return this.#deps.changes.serialised(OPERATORS_NOTE, () => this.#change(change));
+  }
+
+  awaitAccounts(): Promise<void> | null {
+    const { metadata, mayLackState, clock } = this.#deps;
+    const areMissing = (): boolean => mayLackState() && !metadata.read(OPERATORS_NOTE);
+    const wait = async (until: number): Promise<void> => {
+      while (areMissing()) {
+        if (clock.now() >= until) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+        await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+      }
+    };
+    return areMissing() ? wait(clock.now() + COPY_MS) : null;
   }
 
   byToken(token: string): Principal | null {

@@ -43,6 +43,7 @@ export async function accountsWith(...names: readonly string[]) {
   const start = (): OperatorAccounts =>
     new OperatorAccounts({
       metadata: { read },
+      mayLackState: () => false,
       get directoryOperators() {
         return directoryOperators;
       },

@@ -8,8 +8,9 @@ import { request } from 'node:https';
 import { expect, onTestFinished, test } from 'vitest';
 import { newToken, openAdmin, tokenHash } from '../../../src/admin/index.ts';
 import { LoginRateLimiter } from '../../../src/server/operators/login-rate-limiter.ts';
-import type { OperatorAccounts } from '../../../src/server/operators/operator-accounts.ts';
+import { OperatorAccounts } from '../../../src/server/operators/operator-accounts.ts';
 import { adminOptions, authority } from '../../support/admin-options.ts';
+import { OPERATORS_NOTE } from '../../../src/runtime/metadata/index.ts';
 import { accountsWith, hashed, HOME, recordOf } from './accounts-fixture.ts';
 
 const MINUTE_MS = 60_000;
@@ -182,4 +183,23 @@ test('the password of a login whose connection has gone is not hashed any more',
   }
   await answers;
   expect(begun).toHaveLength(3);
+});
+
+test('a server that is still copying the accounts waits for them, and never calls a token wrong', async () => {
+  const [notes, timers, time] = [new Map<string, string>(), [] as (() => void)[], { now: 0 }];
+  const accounts = new OperatorAccounts({
+    metadata: { read: (name) => notes.get(name) ?? null },
+    mayLackState: () => true,
+    trustedAddresses: { trustedAddresses: {} },
+    clock: { now: () => time.now, after: (_, act) => timers.push(act) },
+  });
+  const late = accounts.awaitAccounts();
+  time.now = 10_000;
+  timers.pop()();
+  await expect(late).rejects.toMatchObject({ code: 'LS_ADMIN_EARLY' });
+  const inTime = accounts.awaitAccounts();
+  notes.set(OPERATORS_NOTE, '{}');
+  timers.pop()();
+  await inTime;
+  expect(accounts.awaitAccounts()).toBeNull();
 });
