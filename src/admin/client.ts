@@ -208,6 +208,7 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
 
 /** A command shows these codes of a server as its own. */
 const REFUSALS = [
+  'LS_ADMIN_BODY',
   'LS_ADMIN_RESTART',
   'LS_ADMIN_PROFILE',
   'LS_ADMIN_PROGRAM',

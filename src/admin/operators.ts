@@ -52,6 +52,13 @@ export const operatorChange = z.discriminatedUnion('type', [
       .describe('SHA-256 of the token, which starts with lst_.'),
     until: z.int().positive().describe('Expiry of the token, in milliseconds since 1970.'),
   }),
+  z.strictObject({
+    type: z
+      .literal('permissions')
+      .describe('Replaces the role and the grants, and keeps the password or token.'),
+    name,
+    ...permissionsShape,
+  }),
   z.strictObject({ type: z.literal('remove'), name }),
 ]);
 type RequestedChange = Readonly<z.infer<typeof operatorChange>>;

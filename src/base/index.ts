@@ -179,3 +179,4 @@ export {
   type TrafficSort,
 } from './traffic.ts';
 export { PAUSE_KINDS, type PauseKind } from './pause-kinds.ts';
+export { OPERATOR_PASSWORD_LENGTH_MIN, operatorPasswordIssue } from './operator-password.ts';

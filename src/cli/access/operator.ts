@@ -12,13 +12,13 @@ import {
   type OperatorRole,
   type Permissions,
 } from '../../admin/index.ts';
-import { grantsText, type ServerName, type QueueGrants } from '../../base/index.ts';
+import { grantsText, operatorPasswordIssue, type ServerName, type QueueGrants } from '../../base/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
 import { ignoredYes } from '../ignored-yes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import { readNewPassword } from '../terminal/password.ts';
+import { passwordError, readNewPassword } from '../terminal/password.ts';
 import { ownServerCommand, type TargetOptions } from '../target-options.ts';
 import { serversOf } from './servers.ts';
 
@@ -45,10 +45,12 @@ export function addOperatorCommand(program: Command): void {
     .action(async (name: string, { passwordStdin, generate, ...target }: PersonOptions) => {
       const permissions = permissionsIn(target);
       const generated = generate ? generatedPassword() : null;
-      const password = await passwordRecord(
-        generated ?? (await readNewPassword(name, passwordStdin)),
-        generate,
-      );
+      const typed = generated ?? (await readNewPassword(name, passwordStdin));
+      const issue = operatorPasswordIssue(typed);
+      // A script may have such a password already.
+      if (issue !== null && passwordStdin) console.error(`warning: ${issue}. This one is easy to guess`);
+      else if (issue !== null) throw passwordError(issue);
+      const password = await passwordRecord(typed, generate);
       if (
         await changeOperator(
           target,
@@ -76,6 +78,17 @@ export function addOperatorCommand(program: Command): void {
       )
         printSecret(token);
     });
+  withRole(
+    ownServerCommand(
+      operator,
+      'set <name>',
+      "replace an operator's role and grants, and keep its password or token",
+    ),
+  ).action(async (name: string, target: RoleOptions) => {
+    const permissions = permissionsIn(target);
+    const done = `operator ${name} now has the role ${permissionsText(permissions)}`;
+    await changeOperator(target, { type: 'permissions', name, ...permissions }, done);
+  });
   ownServerCommand(operator, 'remove <name>', 'remove an operator and revoke its password or token').action(
     async (name: string, target: Target) => {
       await changeOperator(target, { type: 'remove', name }, `removed operator ${name}`);

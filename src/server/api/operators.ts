@@ -8,7 +8,7 @@ import {
   permissionsShape,
   type Permissions,
 } from '../../admin/index.ts';
-import { grantPatternIssue, GRANTS, grantsText, LIMITS } from '../../base/index.ts';
+import { grantPatternIssue, GRANTS, grantsText, LIMITS, operatorPasswordIssue } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { passwordRecord } from '../../io/passwords/index.ts';
 import { operatorGroups } from '../operators/directory-operators.ts';
@@ -58,7 +58,8 @@ export const operatorChangeEndpoint = endpoint({
   handle: async (server, change, context) => {
     const { operators } = server;
     if (change.type === 'remove') return operators.change(change);
-    const issue = grantsIssue(change);
+    const plain = change.type === 'person' && typeof change.password === 'string' ? change.password : null;
+    const issue = grantsIssue(change) ?? (plain === null ? null : operatorPasswordIssue(plain));
     if (issue !== null) return refusedResult('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
     if (change.type !== 'person') return operators.change(change);
     const password = await hashIfPlain(change.password, context, (typed) => passwordRecord(typed, false));

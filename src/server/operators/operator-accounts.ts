@@ -14,7 +14,7 @@ import {
   AdminError,
   adminErrors,
 } from '../../admin/index.ts';
-import { grantsText, LIMITS, type Clock, type Log } from '../../base/index.ts';
+import { required, grantsText, LIMITS, type Clock, type Log } from '../../base/index.ts';
 import { credentialIssue, foldName, type ScryptCost, type User } from '../../core/access/index.ts';
 import { OPERATORS_NOTE, type ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { PasswordVerifier } from '../../runtime/access/index.ts';
@@ -170,7 +170,8 @@ export class OperatorAccounts implements OperatorAuthenticator {
   async #change(change: OperatorChange): Promise<ApiRefusal | Done> {
     const { name } = change;
     const { operators } = this.#read();
-    if (change.type === 'remove' && !Object.hasOwn(operators, name))
+    const present = Object.hasOwn(operators, name) ? operators[name] : undefined;
+    if ((change.type === 'remove' || change.type === 'permissions') && present === undefined)
       return refused('LS_OPERATOR_UNKNOWN', accessApiErrors.LS_OPERATOR_UNKNOWN(name));
     const { [name]: _, ...others } = operators;
     if (Object.keys(others).length >= LIMITS.operators)
@@ -178,7 +179,7 @@ export class OperatorAccounts implements OperatorAuthenticator {
     const issue =
       change.type === 'person' ? credentialIssue({ password: change.password, scram: null }) : null;
     if (issue !== null) return refused('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
-    const next = change.type === 'remove' ? others : { ...others, [name]: toStored(change) };
+    const next = change.type === 'remove' ? others : { ...others, [name]: toStored(change, present) };
     // An empty text would remove the key.
     const refusal = await this.#deps.changes.write(OPERATORS_NOTE, JSON.stringify(next));
     // Forgets a removed operator now, because a new one with the same name could be added before the next read.
@@ -208,8 +209,15 @@ export class OperatorAccounts implements OperatorAuthenticator {
 export const permissionsOf = ({ role, grants }: Permissions): Permissions =>
   grantsText(grants) === '' ? { role } : { role, grants };
 
-function toStored(change: Exclude<OperatorChange, { type: 'remove' }>): StoredOperator {
+function toStored(
+  change: Exclude<OperatorChange, { type: 'remove' }>,
+  present?: StoredOperator,
+): StoredOperator {
   const permissions = permissionsOf(change);
+  if (change.type === 'permissions') {
+    const { role: _, grants: __, ...credential } = required(present, 'the operator to change');
+    return { ...permissions, ...credential };
+  }
   if (change.type === 'machine') return { ...permissions, tokenHash: change.tokenHash, until: change.until };
   const { cost, salt, hash } = change.password;
   return { ...permissions, password: { cost, salt: base64(salt), hash: base64(hash) } };
