@@ -5,12 +5,21 @@ import { encodeTextLike, decodeText } from '../base/index.ts';
 import { isBelowNames } from './key-tree.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
-import { validateProfile, type ValidatedSource, type ProfileRequest, type Validator } from './load.ts';
+import { digestOf, leavesOf, type Leaf } from './leaves.ts';
+import {
+  isFatalIssue,
+  profileIn,
+  validateProfile,
+  type ValidatedSource,
+  type ProfileRequest,
+  type Validator,
+} from './load.ts';
 import { effectiveValuesIn } from './compare-pair.ts';
 import { isSecret, type EffectiveValues } from './pair-rules.ts';
 import { isTriggerKey, queueAlertOf } from './queue-alert.ts';
 import { profileKeys, profileKeysOf, type ProfileKey } from './sections.ts';
 import { optionAt, whyFixed } from './settings.ts';
+import { snapshotOf } from './snapshot.ts';
 import { optionValueText } from './value-text.ts';
 import { redactCredentials } from './redact.ts';
 import { applyChanges, type ProfileChange } from './write.ts';
@@ -25,6 +34,8 @@ export type ProfileDraft = Readonly<{
   former: readonly ProfileChange[];
   /** For the comparison with the other profile. Without secrets. */
   sayings: EffectiveValues;
+  /** The changed keys, for the copy of this file on the other machine. `former`: their digests before. */
+  copy: readonly Readonly<{ key: string; leaves: readonly Leaf[]; former: readonly string[] }>[];
   /** The directory of the server's store. */
   store: string;
 }>;
@@ -80,8 +91,31 @@ export async function draftProfile(
     faults: [...faults, ...after.issues],
     former: changes.map(({ key }) => ({ key, value: isReadOnly(key) ? '' : valueIn(before, key) })),
     sayings: Object.fromEntries(sayings),
+    copy: faults.length > 0 ? [] : copyOf(changes, [before, after], home),
     store: resolve(home, valueIn(before, 'store.path')),
   };
+}
+
+/** Returns the keys of the profile's tree that these changes are in. */
+export const keysChangedBy = (changes: readonly ProfileChange[]): ProfileKey[] =>
+  profileKeys().filter(({ key }) => changes.some((change) => `${change.key}.`.startsWith(`${key}.`)));
+
+function copyOf(
+  changes: readonly ProfileChange[],
+  sources: readonly [before: ValidatedSource, after: ValidatedSource],
+  home: string,
+): ProfileDraft['copy'] {
+  const [before, after] = sources.map((found) =>
+    changes.length === 0 || found.issues.some(isFatalIssue)
+      ? undefined
+      : snapshotOf(profileIn({ ...found, values: structuredClone(found.values) }, home)),
+  );
+  if (after === undefined) return [];
+  return keysChangedBy(changes).map((key) => ({
+    key: key.key,
+    leaves: leavesOf(after, key),
+    former: before === undefined ? [] : [digestOf(key, leavesOf(before, key))],
+  }));
 }
 
 const leafIn = ({ source }: ValidatedSource, key: string): ProfileKey | undefined =>

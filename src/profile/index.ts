@@ -8,7 +8,7 @@ export { hostsMayOverlap, SHIPPED_SECRET } from './cross-key-rules.ts';
 export { isLivePath, isSection } from './key-tree.ts';
 export { enabledListeners } from '../io/net/options.ts';
 export { resourceConflicts } from './conflicts.ts';
-export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
+export { draftProfile, keysChangedBy, hashOf, type ProfileDraft } from './draft.ts';
 export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
 export { isLoopbackHost, listenHostIssue, parseNetwork, parseWebAddress, webAddressHosts } from './host.ts';

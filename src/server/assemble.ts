@@ -59,7 +59,7 @@ import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
 import { fileWatcher, openSettings } from './settings/open-settings.ts';
-import { checkQueueChanges } from './settings/queue-check.ts';
+import { previewSettings } from './preview/index.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
 import { historyFileIn } from './settings/settings-history.ts';
 import { ReadinessMonitor } from './readiness/index.ts';
@@ -354,7 +354,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const settings = openSettings({
     ...common,
     file: profileFile,
-    checkQueues: (next) => checkQueueChanges(opened, next),
+    preview: (before, next) =>
+      previewSettings(opened, { clock, isCurrent: opened.replication.formats.isCurrent }, before, next),
     historyFile: historyFileIn(profile.store.path),
     onPending: deps.onPending,
     // A tunnel to another machine starts at a loopback address too.

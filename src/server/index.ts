@@ -3,7 +3,7 @@ export { examineWithoutServer } from './doctor/index.ts';
 export { validateStart } from './settings/start-check.ts';
 export type { Endpoints, ServerClient } from './api/endpoints.ts';
 export { ProfileThread } from './settings/profile-thread.ts';
-export { savePair } from './settings/save-pair.ts';
+export { editStoppedPair } from './settings/stopped-pair.ts';
 export type { InitialPageRenderer } from './web/static-files.ts';
 export { runServer, type RunningServer } from './server.ts';
 export { upgradeStageOf } from '../io/store/index.ts';

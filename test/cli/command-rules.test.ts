@@ -103,11 +103,8 @@ test('each example belongs to a command', () => {
   expect(all.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(EXAMPLES)));
 });
 
-test.each(['rule add', 'group add', 'access add', 'operator add', 'operator token'])(
-  '`%s` accepts --yes, and its help leaves it out',
-  (wanted) => {
-    const [leaf] = all.filter(({ name }) => name === wanted);
-    expect(leaf.flags).toContain('--yes');
-    expect(helpOf(leaf.command)).not.toContain('--yes');
-  },
-);
+test.each(['operator add', 'operator token'])('`%s` accepts --yes, and its help leaves it out', (wanted) => {
+  const [leaf] = all.filter(({ name }) => name === wanted);
+  expect(leaf.flags).toContain('--yes');
+  expect(helpOf(leaf.command)).not.toContain('--yes');
+});

@@ -54,7 +54,7 @@ async function answersOf(pair: PairUnderTest, names: readonly string[]): Promise
     const client = pair.client(server);
     for (const path of PAGES)
       answers.push(await client.proxy({ method: 'GET', path, query: {}, isText: true }, null));
-    answers.push(await client.post('/profile-part', { step: 'draft', hash: '', changes }));
+    answers.push(await client.post('/profile', { changes, hashes: {}, isTrial: true }));
     answers.push(await client.post('/profile', { changes, hashes: {} }));
     answers.push(await client.post('/doctor', { isQuick: true }));
     const tries = names.map((name) => client.post('/forwards', { type: 'try', name }));

@@ -86,7 +86,7 @@ async function changeSettings(page: Page, files: string): Promise<void> {
   await dialog.waitFor({ state: 'detached' });
   await page.locator('.note', { hasText: 'The saved settings have 1 warning' }).waitFor();
   expect(await readFile(join(files, 'secondary/peer.yaml'), 'utf8')).toContain('1,500 TB');
-  await page.getByText('The servers use the new values now').waitFor();
+  await page.getByText('The secondary uses the new values now').waitFor();
   expect(await page.getByRole('button', { name: 'Restart the' }).count()).toBe(0);
 
   const file = join(files, 'primary/peer.yaml');

@@ -76,7 +76,7 @@ test('each button that deletes something asks first, and names the act and the t
       .or(page.locator('.top', { hasText: thing }));
     await place.getByRole('button', { name: label }).click();
     await question.getByText(thing).first().waitFor();
-    expect(await question.getByRole('button', { name: act }).isDisabled()).toBe(typed);
+    await expect.poll(() => question.getByRole('button', { name: act }).isDisabled()).toBe(typed);
     // Enter hits Cancel.
     await page.keyboard.press(typed ? 'Escape' : 'Enter');
     await question.waitFor({ state: 'detached' });
@@ -85,7 +85,9 @@ test('each button that deletes something asks first, and names the act and the t
   await add('an operator', { Name: 'night-shift', Password: 'correct horse battery' });
   await add('a user', { Name: 'ovens', Password: 'correct horse battery' });
   await add('a rule', { 'User, or * for everybody': '*', 'Topic filter': 'line/#' });
-  page.on('request', (request) => void (request.method() === 'POST' && orders.push(request.url())));
+  page.on('request', (request) => {
+    if (request.method() === 'POST' && !request.url().includes('-preview')) orders.push(request.url());
+  });
   await asks('Remove', 'night-shift', 'Remove night-shift', true);
   await asks('Remove', 'ovens', 'Remove ovens', true);
   await asks('Remove', 'line/#', 'Remove the rule', false);

@@ -18,9 +18,9 @@ import {
   type AccessFile,
   type NewUser,
 } from '../../setup/index.ts';
-import { requestAccessChange, type AccessChange } from './active-server.ts';
+import { confirmAccessChanges, requestAccessChange, type AccessChange } from './active-server.ts';
 import { printRuleWarning } from './rule.ts';
-import { ignoredYes } from '../ignored-yes.ts';
+import { YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import { exitCode } from '../exit-codes.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { serversOf } from './servers.ts';
@@ -37,7 +37,7 @@ export function addAccessCommand(program: Command): void {
   const access = program.command('access').description('add users and rules from a file');
   serverCommand(access, 'add', 'add the users, groups and rules of a file')
     .argument('<file>', 'file in the format of `lockstep import`')
-    .addOption(ignoredYes())
+    .option('--yes', YES_TO_EFFECTS, false)
     .action(addAll);
 }
 
@@ -58,6 +58,12 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   checkAccessLimits(file, { users, rules }, there);
   checkMembers(file, { users, rules, members }, there);
   warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile?.access ?? USUAL_NAMES));
+  const ordered = orderedRules(rules, profile?.access.withoutRules === 'deny');
+  await confirmAccessChanges(server, options, [
+    ...users.map(({ name }) => ({ type: 'addUser', name }) as const),
+    ...members.map((member) => ({ type: 'joinGroup', ...member }) as const),
+    ...ordered.map((rule) => ({ type: 'addRule', rule }) as const),
+  ]);
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
     const report = await requestAccessChange(servers, change, { batch: { id, isLast: count === total } });
     if (report.kind === 'done' && report.warning !== undefined) {
@@ -82,8 +88,7 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   // The side process hashes one password per CPU, and this process only four at the same time.
   const side = useSideProcess();
   try {
-    const isClosed = profile?.access.withoutRules === 'deny';
-    for await (const change of changesIn({ users, rules, members }, isClosed)) {
+    for await (const change of changesIn({ users, rules: ordered, members })) {
       count += 1;
       const isAdded = add(change, count);
       // Without its last rules, a file may deny too little.
@@ -116,14 +121,17 @@ function warnOfUnknownNames(names: readonly string[]): void {
   );
 }
 
-/**
- * Yields users first, because the first rule denies everything that no rule allows. Hashes passwords ahead on all
- * CPUs. `isClosed`: the pair allows nothing without rules. Denials then come first, so that it never allows too much.
- */
-async function* changesIn(
-  { users, rules, members = [] }: AccessFile,
-  isClosed: boolean,
-): AsyncGenerator<AccessChange> {
+/** `isClosed`: the pair allows nothing without rules. Denials then come first, so that it never allows too much. */
+function orderedRules(rules: AccessFile['rules'], isClosed: boolean): AccessFile['rules'] {
+  // The last release may refuse families and groups. No rule must then allow what one of them would deny.
+  const ordered = [...rules.filter(needsGroupRules), ...rules.filter((rule) => !needsGroupRules(rule))];
+  return isClosed
+    ? ordered.sort((one, other) => Number(one.effect === 'allow') - Number(other.effect === 'allow'))
+    : ordered;
+}
+
+/** Yields users first, because the first rule denies everything that no rule allows. Hashes passwords ahead on all CPUs. */
+async function* changesIn({ users, rules, members = [] }: AccessFile): AsyncGenerator<AccessChange> {
   const pendingHashes: Promise<Credential>[] = [];
   for (const [at, { name }] of users.entries()) {
     while (pendingHashes.length < availableParallelism() && at + pendingHashes.length < users.length) {
@@ -135,11 +143,7 @@ async function* changesIn(
     yield { type: 'addUser', name, credential: await required(pendingHashes.shift(), 'a pending hash') };
   }
   for (const member of members) yield { type: 'joinGroup', ...member };
-  // The last release may refuse families and groups. No rule must then allow what one of them would deny.
-  const ordered = [...rules.filter(needsGroupRules), ...rules.filter((rule) => !needsGroupRules(rule))];
-  if (isClosed)
-    ordered.sort((one, other) => Number(one.effect === 'allow') - Number(other.effect === 'allow'));
-  for (const rule of ordered) yield { type: 'addRule', rule };
+  for (const rule of rules) yield { type: 'addRule', rule };
 }
 
 type Credential = Extract<AccessChange, { type: 'addUser' }>['credential'];

@@ -11,17 +11,40 @@ import {
   type ApiRefusal,
   type UserRemovalResult,
 } from '../../admin/index.ts';
-import { visibleText, typedTextIssue, type ServerName } from '../../base/index.ts';
+import { errorText, visibleText, typedTextIssue, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CLOSING_RULE, ruleArguments } from '../../core/access/index.ts';
 import { platform } from '../../io/platform/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import type { Servers } from '../running-pair.ts';
 import type { ResponseOf, BodyOf, ServerClient, TargetOptions } from '../target-options.ts';
+import { confirmEffects } from '../terminal/confirm.ts';
 import { serversOf } from './servers.ts';
 import { untilTakeover } from './takeover-watch.ts';
 
 export type AccessChange = BodyOf<'POST /access'>;
+
+export type PlannedChange = BodyOf<'POST /access-preview'>['changes'][number];
+
+const PREVIEW_MS_MAX = 10_000;
+
+/** Shows whom the changes would cut off, and rejects if the operator declines. Without a preview, they go ahead. */
+export async function confirmAccessChanges(
+  server: ServerName,
+  options: TargetOptions & Readonly<{ open?: true; yes?: boolean }>,
+  changes: readonly PlannedChange[],
+): Promise<void> {
+  const query = { open: options.open ? 'yes' : null };
+  const preview = await sendToActive(await serversOf(server, options), (client) =>
+    client.post('/access-preview', { changes }, { query, timeoutMs: PREVIEW_MS_MAX }),
+  ).catch((error: unknown) => {
+    // The change itself reports a server that can't be reached, or that refuses this operator.
+    if (error instanceof AdminError && error.code !== 'LS_ADMIN_FAULT') return null;
+    const warning = `it is not known whom this change cuts off: ${errorText(error)} [LS_PREVIEW_FAILED]`;
+    return { kind: 'done', effects: [], warnings: [warning] } as const;
+  });
+  if (preview?.kind === 'done') await confirmEffects(preview, options);
+}
 
 /** Makes a change and prints the result. Returns true if it was made. */
 export async function changeAccess(

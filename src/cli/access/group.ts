@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { pluralText, type ServerName } from '../../base/index.ts';
 import { groupKey } from '../../core/access/index.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { changeAccess, listAccess } from './active-server.ts';
-import { ignoredYes } from '../ignored-yes.ts';
+import { changeAccess, confirmAccessChanges, listAccess } from './active-server.ts';
+import { YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import { ownServerCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
 
@@ -14,21 +14,21 @@ type Group = { readonly name: string; readonly users: string[]; rules: number };
 export function addGroupCommand(program: Command): void {
   const command = program.command('group').description('manage groups of users, which rules can name');
   ownServerCommand(command, 'add <group> <users...>', 'add local users to a new or existing group')
-    .addOption(ignoredYes())
+    .option('--yes', YES_TO_EFFECTS, false)
     .action(async (group: string, names: readonly string[], options: Options) => {
-      for (const name of names) {
-        const change = { type: 'joinGroup', name, group } as const;
-        await changeAccess(options.on, options, change, `added ${name} to the group ${group}`);
-      }
+      const changes = names.map((name) => ({ type: 'joinGroup', name, group }) as const);
+      await confirmAccessChanges(options.on, options, changes);
+      for (const change of changes)
+        await changeAccess(options.on, options, change, `added ${change.name} to the group ${group}`);
     });
-  ownServerCommand(command, 'remove <group> <users...>', 'remove local users from a group').action(
-    async (group: string, names: readonly string[], options: Options) => {
-      for (const name of names) {
-        const change = { type: 'leaveGroup', name, group } as const;
-        await changeAccess(options.on, options, change, `removed ${name} from the group ${group}`);
-      }
-    },
-  );
+  ownServerCommand(command, 'remove <group> <users...>', 'remove local users from a group')
+    .option('--yes', YES_TO_EFFECTS, false)
+    .action(async (group: string, names: readonly string[], options: Options) => {
+      const changes = names.map((name) => ({ type: 'leaveGroup', name, group }) as const);
+      await confirmAccessChanges(options.on, options, changes);
+      for (const change of changes)
+        await changeAccess(options.on, options, change, `removed ${change.name} from the group ${group}`);
+    });
   ownServerCommand(command, 'list', 'list the groups that have local users or rules')
     .option('--json', 'print JSON', false)
     .action(async (options: Options & Readonly<{ json: boolean }>) => {

@@ -3,8 +3,8 @@ import { Argument, Option, type Command } from 'commander';
 import { type ServerName } from '../../base/index.ts';
 import { appliesTo, DIRECTORY_PREFIX, groupKey, ruleArguments } from '../../core/access/index.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { changeAccess, listAccess, nullIfUnavailable } from './active-server.ts';
-import { ignoredYes } from '../ignored-yes.ts';
+import { changeAccess, confirmAccessChanges, listAccess, nullIfUnavailable } from './active-server.ts';
+import { YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import { serverCommand, type TargetOptions, type ResponseOf } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
 import { serversOf } from './servers.ts';
@@ -17,11 +17,7 @@ export function addRuleCommand(program: Command): void {
     .command('rule')
     .description('manage access rules, which control who can use which topics and queues');
   withRuleArguments(
-    serverCommand(
-      rule,
-      'add',
-      'add a rule; once there is one, everything that no rule allows is denied',
-    ).addOption(ignoredYes()),
+    serverCommand(rule, 'add', 'add a rule; once there is one, everything that no rule allows is denied'),
     'addRule',
   );
   withRuleArguments(
@@ -73,6 +69,7 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
       '<filter>',
       "topic filter, '$queue/NAME', or a family of queues with their dead letters, such as 'queues#HR.*'; 'activemq-queues#HR.>' has ActiveMQ's wildcards; %u stands for the user name, %c for the client ID",
     )
+    .option('--yes', YES_TO_EFFECTS, false)
     .option('--group', '<who> is a group of local users or of the directory: its name, or its whole DN')
     .addOption(
       new Option(
@@ -99,6 +96,7 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
         };
         const done = type === 'addRule' ? 'added' : 'removed';
         const text = `${done} rule ${ruleLine(rule)}`;
+        await confirmAccessChanges(server, options, [{ type, rule }]);
         const isDone = await changeAccess(server, options, { type, rule }, text);
         if (!isDone || type !== 'addRule' || who === '*') return;
         await (rule.isGroup ? warnOfEmptyGroup : warnOfUnknownUser)(server, options, who);

@@ -5,7 +5,8 @@ import { pluralText, type ServerName } from '../../base/index.ts';
 import { isRuleOfUser } from '../../core/access/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { changeAccess, listAccess } from './active-server.ts';
+import { changeAccess, confirmAccessChanges, listAccess } from './active-server.ts';
+import { YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import { readNewPassword } from '../terminal/password.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { platform } from '../../io/platform/index.ts';
@@ -20,6 +21,7 @@ export function addUserCommand(program: Command): void {
   )
     .option('--no-password', 'add a user who has a client certificate and no password')
     .action(async (server: ServerName, name: string, options: PasswordOptions) => {
+      await confirmAccessChanges(server, options, [{ type: 'addUser', name }]);
       const { credential, generated } = await newCredential(name, options);
       const done = await changeAccess(
         server,
@@ -45,6 +47,7 @@ export function addUserCommand(program: Command): void {
       "change a user's password and disconnect clients that used the old one",
     ).argument('<name>', "the user's name"),
   ).action(async (server: ServerName, name: string, options: PasswordOptions) => {
+    await confirmAccessChanges(server, options, [{ type: 'setPassword', name }]);
     const { credential, generated } = await newCredential(name, options);
     const change = { type: 'setPassword', name, credential } as const;
     if (await changeAccess(server, options, change, `changed the password of user ${name}`))
@@ -52,7 +55,9 @@ export function addUserCommand(program: Command): void {
   });
   serverCommand(user, 'remove', 'remove a user and disconnect its clients')
     .argument('<name>', "the user's name")
+    .option('--yes', YES_TO_EFFECTS, false)
     .action(async (server: ServerName, name: string, options: TargetOptions) => {
+      await confirmAccessChanges(server, options, [{ type: 'removeUser', name }]);
       await changeAccess(server, options, { type: 'removeUser', name }, `removed user ${name}`);
     });
   serverCommand(user, 'list', 'list the users and how they authenticate')
@@ -70,6 +75,7 @@ export function addUserCommand(program: Command): void {
 
 const withPassword = (command: Command): Command =>
   command
+    .option('--yes', YES_TO_EFFECTS, false)
     .option('--password-stdin', 'read the password from standard input', false)
     .option('--generate', 'create and print a random password; servers check these fastest', false)
     .option(

@@ -208,6 +208,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'after',
+    condition: 'a script runs `profiles set`, `rule`, `user`, `group` or `access add` in a terminal',
+    todo: 'Add `--yes`. These now ask before they cut clients off.',
+    concerns: null,
+  },
+  {
+    when: 'after',
     condition: 'a script opens the pair by removing all rules',
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,

@@ -63,6 +63,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'rule list': '--for ann',
   'access add': 'access.yaml',
   'operator add': 'ann --role decide',
+  'operator set': 'eva --role look',
   'operator token': 'nagios --role look',
   'operator remove': 'ann',
   'directory test': 'ann',

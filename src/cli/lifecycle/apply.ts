@@ -5,7 +5,7 @@ import type { Profile } from '../../profile/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { serverCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
-import { notConfirmedError, readAnswer } from '../terminal/confirm.ts';
+import { notConfirmedError, readAnswer, warningLines } from '../terminal/confirm.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { isCopy } from '../copied-profile.ts';
 import { RESTART_MS_MAX, restartServer } from './restart.ts';
@@ -66,6 +66,7 @@ export function addApplyCommand(program: Command): void {
         printLines([
           ...warningLines(result.warnings.filter((text) => !plan.warnings.includes(text))),
           later ? 'Applied, except for the settings that need a restart.' : 'Applied.',
+          ...outcomeLines(result),
           ...(plan.changes.some(({ key }) => key === 'pair.secret')
             ? [
                 'Give monitors the new lockstep token, update copies of the profile, and sign in to the web console again.',
@@ -77,8 +78,11 @@ export function addApplyCommand(program: Command): void {
     });
 }
 
+/** A server of the last release reports no outcomes. */
+export const outcomeLines = ({ outcomes = [] }: Partial<Pick<Report, 'outcomes'>>): string[] =>
+  outcomes.map(({ text }) => text);
+
 const printLines = (lines: readonly string[]): void => console.log(lines.join('\n'));
-const warningLines = (warnings: readonly string[]): string[] => warnings.map((text) => `Warning: ${text}`);
 
 function planLines({ file, changes }: Report, profile: Profile | null): string[] {
   return [

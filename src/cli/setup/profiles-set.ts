@@ -8,6 +8,8 @@ import { refuseCopy } from '../copied-profile.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
+import { outcomeLines } from '../lifecycle/apply.ts';
+import { confirmEffects, warningLines, YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import {
   requestFor,
   parseServerName,
@@ -18,7 +20,7 @@ import {
   type TargetOptions,
 } from '../target-options.ts';
 
-type SetOptions = Pick<TargetOptions, 'profile' | 'kind'> & Readonly<{ on: ServerName }>;
+type SetOptions = Pick<TargetOptions, 'profile' | 'kind'> & Readonly<{ on: ServerName; yes: boolean }>;
 type Changes = BodyOf<'POST /profile'>['changes'];
 type Saved = ResponseOf<'POST /profile'>;
 
@@ -29,17 +31,22 @@ export function addProfilesSetCommand(profiles: Command): void {
       .description(
         'change settings, on both servers if they must be the same; those that need no restart apply at once',
       )
+      .option('--yes', YES_TO_EFFECTS, false)
       .option(
         '--on <server>',
         'server to change, if the servers can have different values; default: the server on this machine',
         parseServerName,
         process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary',
       ),
-  ).action(async (args: readonly string[], { on, ...rest }: SetOptions) => {
+  ).action(async (args: readonly string[], { on, yes, ...rest }: SetOptions) => {
     const changes = args.map((arg) => ({ on, ...parseChange(arg) }));
     const options = { ...rest, set: [] };
     const { own, peer, profile } = await serversOf(on, options);
-    const saved = await saveThroughServer(on, own, peer, changes);
+    const shown = new Set<string>();
+    const saved = await saveThroughServer(on, { own, peer }, changes, async (trial) => {
+      for (const text of trial.warnings) shown.add(text);
+      await confirmEffects(trial, { yes });
+    });
     if (saved === null) {
       if (profile === null) throw new AdminError('LS_ADMIN_SILENT', 'neither server is responding');
       refuseCopy(profile, 'profiles set, while neither server is responding');
@@ -49,7 +56,8 @@ export function addProfilesSetCommand(profiles: Command): void {
       console.error(`${found.why} [${found.code}]`);
       process.exit(exitCode('refused'));
     }
-    for (const { on: server, fault } of found.faults) console.error(`${server}: ${fault.text}`);
+    for (const line of warningLines(warningsOf(found).filter((text) => !shown.has(text))))
+      console.error(line);
     const keys = changes.map(({ key }) => key);
     console.log(scopeText(on, keys));
     for (const note of found.notes) console.log(note);
@@ -58,6 +66,7 @@ export function addProfilesSetCommand(profiles: Command): void {
         ? 'Saved and applied.'
         : 'Saved. For the changes that need a restart, run `lockstep restart` for each server, the standby first.',
     );
+    for (const line of outcomeLines(found)) console.log(line);
     process.exit(exitCode('done'));
   });
 }
@@ -81,17 +90,28 @@ function parseChange(arg: string): Readonly<{ key: string; value: string }> {
   return { key, value };
 }
 
-/** Returns null if neither server is running. */
+type Done = Extract<Saved, { kind: 'done' }>;
+type Preview = Pick<Done, 'warnings' | 'effects'>;
+
+/** A server of the last release reports only the warnings of its file. */
+const warningsOf = ({ faults, warnings }: Pick<Done, 'faults'> & Partial<Preview>): readonly string[] =>
+  warnings ?? faults.map(({ on, fault }) => `${on}: ${fault.text}`);
+
+/** Returns null if neither server is running. `confirm`: rejects if the change must not be made. */
 async function saveThroughServer(
   on: ServerName,
-  own: ServerClient,
-  peer: ServerClient,
+  { own, peer }: Readonly<Record<'own' | 'peer', ServerClient>>,
   changes: Changes,
+  confirm: (trial: Preview) => Promise<void>,
 ): Promise<Saved | null> {
   const [mine, theirs] = await Promise.all([hashOf(own), hashOf(peer)]);
   if (mine === undefined && theirs === undefined) return null;
   const hashes = { [on]: mine, [otherServer(on)]: theirs };
-  return (mine === undefined ? peer : own).post('/profile', { changes, hashes });
+  const client = mine === undefined ? peer : own;
+  // If the trial fails, the change itself reports why.
+  const trial = await client.post('/profile', { changes, hashes, isTrial: true }).catch(() => null);
+  if (trial?.kind === 'done' && 'effects' in trial) await confirm(trial);
+  return client.post('/profile', { changes, hashes });
 }
 
 async function hashOf(client: ServerClient): Promise<string | undefined> {
@@ -105,20 +125,13 @@ async function hashOf(client: ServerClient): Promise<string | undefined> {
 }
 
 async function saveLocally(options: TargetOptions, changes: Changes): Promise<Saved> {
-  const { ProfileThread, savePair } = await import('../../server/index.ts');
+  const { ProfileThread, editStoppedPair } = await import('../../server/index.ts');
   dropPrivileges(homeDirectory(process.env), null);
   // The thread alone would not keep this process running.
   setInterval(() => undefined, 1_000);
-  const sides = {
+  const files = {
     primary: new ProfileThread(requestFor('primary', options, 'run')),
     secondary: new ProfileThread(requestFor('secondary', options, 'run')),
   };
-  const hashes = {
-    primary: (await sides.primary.draft([])).hash,
-    secondary: (await sides.secondary.draft([])).hash,
-  };
-  const found = await savePair(sides, 'primary', { changes, hashes, isTrial: false });
-  const note =
-    'Neither server is running, so the files on this machine were changed. If the other server has a machine of its own, copy them there.';
-  return found.kind === 'done' ? { ...found, notes: [...found.notes, note] } : found;
+  return editStoppedPair(files, changes);
 }

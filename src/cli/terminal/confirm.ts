@@ -39,3 +39,26 @@ export async function requirePhrase(
   if (typed !== phrase)
     throw new CliError('LS_CLI_CONFIRM', cliErrors.LS_CLI_CONFIRM(phrase, typed), exitCode('refused'));
 }
+
+export const YES_TO_EFFECTS = 'do not ask if the change cuts clients off or removes messages';
+
+export const warningLines = (warnings: readonly string[]): string[] =>
+  warnings.map((text) => `Warning: ${text}`);
+
+/**
+ * Prints the warnings for a change, to standard error. If it has effects, asks a person at a terminal, and rejects
+ * unless the answer is yes. A script is not asked.
+ */
+export async function confirmEffects(
+  { warnings, effects }: Readonly<Record<'warnings' | 'effects', readonly string[]>>,
+  { yes = false }: Readonly<{ yes?: boolean }>,
+): Promise<void> {
+  for (const line of warningLines([...new Set([...warnings, ...effects])])) console.error(line);
+  if (
+    yes ||
+    effects.length === 0 ||
+    ![process.stdin, process.stdout, process.stderr].every(({ isTTY }) => isTTY)
+  )
+    return;
+  if ((await readAnswer('Type yes to continue: ')) !== 'yes') throw notConfirmedError('the change', '--yes');
+}

@@ -3,7 +3,7 @@
  * store them. Anything that comes and goes between two checkpoints leaves no trace. Source: PROTOCOL.md §1
  * (state).
  */
-import { unreachable, textMemory } from '../../base/index.ts';
+import { required, unreachable, textMemory, type SlicedWork } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
 import { directoryUser, foldName } from './directory-names.ts';
@@ -213,6 +213,34 @@ export class AccessState {
       default:
         return unreachable(op);
     }
+  }
+
+  /** Returns what this state would be after the operations, for a preview. It shares the rules that they leave alone. */
+  *copyWith(ops: readonly AccessOp[]): SlicedWork<AccessState> {
+    const copy = new AccessState({ put: () => undefined, drop: () => undefined });
+    const placeText = (rule: Rule): string => `${rule.isGroup ? 'group' : 'user'} ${this.#placeOf(rule)[1]}`;
+    const changed = new Set(ops.flatMap((op) => ('rule' in op ? [placeText(op.rule)] : [])));
+    for (const entry of this.#users.values()) {
+      const { opId, item } = entry;
+      copy.#setUser(entry, false);
+      for (const group of this.#memberships.groupsOf(item.name))
+        copy.#memberships.add({ opId, item: { name: item.name, group } }, false);
+      yield;
+    }
+    for (const [id, entry] of this.#rules) {
+      const [own, key] = this.#placeOf(entry.item);
+      if (changed.has(placeText(entry.item))) copy.#setRule(entry, false);
+      else {
+        copy.#rules.set(id, entry);
+        copy.#placeOf(entry.item)[0].set(key, required(own.get(key), 'the set of a rule'));
+      }
+      yield;
+    }
+    for (const op of ops) {
+      copy.apply(op, { seq: 0, index: 0 });
+      yield;
+    }
+    return copy;
   }
 
   /** Restores a stored value whose key is of one of the `ACCESS_KINDS`. The bytes are copied. */

@@ -3,7 +3,7 @@
  * (ACL). The rules are looked up for each request, so a committed change applies from the next request on.
  * Source: MQTT 3.1.1 §5.4.
  */
-import { withoutShare, type AclChecker } from '../../core/access/index.ts';
+import { withoutShare, type AccessState, type AclChecker } from '../../core/access/index.ts';
 import { temporaryDestination, type UserIdRule } from '../../core/translation/index.ts';
 import type {
   Access,
@@ -17,6 +17,7 @@ import type {
 import { collectedTopicsOf, slashSpellingsOf, virtualTopicsOf } from './destination-rights.ts';
 import type { ClientDirectory } from './directory-access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
+import type { AccessOptions } from './options.ts';
 
 type Acl = Pick<AclChecker, 'mayPublish' | 'maySubscribe' | 'mayAdminister' | 'denies' | 'deniesBoth'>;
 
@@ -56,6 +57,26 @@ export class AccessController implements Access {
       this.#userRevocation = { ...this.#userRevocation };
       this.#permissionRevocation = { ...this.#permissionRevocation };
     });
+  }
+
+  /** Returns a controller that decides as this one would with other users and rules, or other options. */
+  alternative({
+    state,
+    options,
+  }: Readonly<{ state?: AccessState; options?: AccessOptions }>): AccessController {
+    const deps = this.#deps;
+    const other = new AccessController({
+      ...deps,
+      state: state === undefined ? deps.state : () => state,
+      options: options ?? deps.options,
+    });
+    other.#directory = this.#directory;
+    return other;
+  }
+
+  /** Returns false if a client that has logged in like this would be refused. It checks no password. */
+  wouldAdmit(identity: ClientIdentity, origin: ClientOrigin): boolean {
+    return this.#logins.wouldAdmit(identity, origin);
   }
 
   get userRevocation(): object {

@@ -33,7 +33,8 @@ export type ClientIdentity = Readonly<{
     | { kind: 'password'; user: User }
     | { kind: 'certificate'; mustBeKnown: boolean }
     | { kind: 'directory'; fingerprint: string }
-    | { kind: 'none' }
+    // The name of an anonymous client is ignored while the pair has no users.
+    | { kind: 'none'; hasSentName?: true }
   >;
 }>;
 

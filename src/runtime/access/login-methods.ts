@@ -52,6 +52,8 @@ export type AccessDeps = QueueTopics &
     nonce: () => string;
   }>;
 
+const NAME_IGNORED = { kind: 'none', hasSentName: true } as const;
+
 export class LoginMethods {
   readonly #deps: AccessDeps;
   readonly #verifier: PasswordVerifier;
@@ -88,7 +90,8 @@ export class LoginMethods {
         'LS_ACCESS_ANONYMOUS',
         accessErrors.LS_ACCESS_ANONYMOUS(options.anonymous),
       );
-    return { type: 'admitted', user: null, clientId, loginMethod: { kind: 'none' } };
+    const loginMethod = userName === null ? ({ kind: 'none' } as const) : NAME_IGNORED;
+    return { type: 'admitted', user: null, clientId, loginMethod };
   }
 
   beginScramLogin(clientId: string): ScramLogin {
@@ -133,6 +136,25 @@ export class LoginMethods {
       }
       case 'none':
         return true;
+    }
+  }
+
+  wouldAdmit({ user, clientId, loginMethod }: ClientIdentity, origin: ClientOrigin): boolean {
+    const { options, state } = this.#deps;
+    if (origin.certificateName !== null && options.certificateNames !== 'ignore') {
+      const credentials = { ...origin, clientId, userName: user, password: null };
+      const result = this.authenticate(credentials, () => false);
+      return !(result instanceof Promise) && result.type === 'admitted';
+    }
+    switch (loginMethod.kind) {
+      case 'password':
+        return hasPassword(loginMethod.user) || options.passwordless === 'allow';
+      case 'certificate':
+        return this.#mayBeAnonymous(origin);
+      case 'directory':
+        return true;
+      case 'none':
+        return this.#mayBeAnonymous(origin) && (loginMethod.hasSentName !== true || state().userCount === 0);
     }
   }
 

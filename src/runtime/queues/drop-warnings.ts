@@ -1,6 +1,6 @@
 /** Says before an operator's change which messages it would cost. */
 import { bytesText, countText, countWithNoun, visibleText } from '../../base/index.ts';
-import type { DeclaredQueue, DeclaredQueueView } from '../../core/broker/index.ts';
+import type { DeclaredQueue, DeclaredQueueView, QueueBounds } from '../../core/broker/index.ts';
 
 const queueText = (name: string): string => `the queue ${visibleText(JSON.stringify(name))}`;
 
@@ -9,15 +9,25 @@ export function dropWarning(
   { name, queue, settings }: DeclaredQueueView,
   next: DeclaredQueue,
 ): string | null {
-  const [had, { messages, bytes, whenFull }] = [settings.bounds, next.settings.bounds];
+  const { bounds } = next.settings;
+  const overflow = bounds.whenFull === 'dropOldest' ? overflowOf(queue, settings.bounds, bounds) : null;
+  if (overflow === null) return null;
+  return `${queueText(name)} has no space within its new limits. The next message will drop ${overflow.isEstimate ? 'about ' : ''}${countText(overflow.count)} of its ${countWithNoun(queue.length, 'message')}, the oldest first`;
+}
+
+/** Returns how many messages must leave before one more fits; null if none, or if the new limits are no stricter. */
+export function overflowOf(
+  queue: Readonly<{ length: number; bytes: number }>,
+  had: QueueBounds,
+  { messages, bytes, whenFull }: QueueBounds,
+): Readonly<{ count: number; isEstimate: boolean }> | null {
   const isStricter = messages < had.messages || bytes < had.bytes || whenFull !== had.whenFull;
-  if (whenFull !== 'dropOldest' || !isStricter || queue.length === 0) return null;
+  if (!isStricter || queue.length === 0) return null;
   const byCount = queue.length + 1 - messages;
   // From the average size, because most messages are not in memory.
   const bySize = queue.length + 1 - Math.floor((queue.length * bytes) / queue.bytes);
   const count = Math.min(queue.length, Math.max(byCount, bySize));
-  if (count <= 0) return null;
-  return `${queueText(name)} has no space within its new limits. The next message will drop ${bySize > byCount ? 'about ' : ''}${countText(count)} of its ${countWithNoun(queue.length, 'message')}, the oldest first`;
+  return count > 0 ? { count, isEstimate: bySize > byCount } : null;
 }
 
 /** Returns null if the queue keeps its messages when it is full. */

@@ -28,7 +28,7 @@ export { createNameReview } from './name-review.ts';
 export { temporarySizeQuota } from './temporary-quota.ts';
 export { ForwardIntake } from './forward-intake.ts';
 export { createDeliveryTracker } from './delivery-tracker.ts';
-export { dropWarning, pauseWarning } from './drop-warnings.ts';
+export { dropWarning, overflowOf, pauseWarning } from './drop-warnings.ts';
 export { DelayedPublisher } from './delayed-publisher.ts';
 export { DiskShares } from './disk-shares.ts';
 export { BacklogMonitor } from './backlog-monitor.ts';

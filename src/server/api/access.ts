@@ -36,10 +36,11 @@ import { SortedMap, type Op } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
-import { refusedConsumers, unsubscribedSessions } from '../doctor/refused-consumers.ts';
+import { refusedConsumers } from '../doctor/refused-consumers.ts';
 import { literalWarning, RuleChecks } from '../doctor/rule-checks.ts';
 import { accessApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
+import type { PlannedAccessChange } from '../preview/index.ts';
 import { refuseUnlessActive, endpoint, refusedResult } from './admin-endpoint.ts';
 import { groupAsStored, joinRefusal, leaveRefusal, ruleAsStored } from './access-groups.ts';
 import { hashIfPlain } from './hash-password.ts';
@@ -236,11 +237,8 @@ async function warningOf(
   if (stored.type === 'addUser' || stored.type === 'joinGroup') return turns.run(checks.ofUser(stored.name));
   if (stored.type !== 'addRule' || typed.type !== 'addRule') return null;
   // The consumers come first, because they are about to be disconnected.
-  const refused = [
-    await turns.run(refusedConsumers(server, stored.rule)),
-    await turns.run(unsubscribedSessions(server, stored.rule)),
-  ].filter((text) => text !== null);
-  const why = refused.length > 0 ? refused.join('; ') : await turns.run(checks.ofRule(stored.rule));
+  const why =
+    (await turns.run(refusedConsumers(server, stored.rule))) ?? (await turns.run(checks.ofRule(stored.rule)));
   // Each rule of a file would wait for the timeout.
   if (
     why !== null ||
@@ -257,7 +255,10 @@ async function withHashedPassword(body: RequestedChange, context: RequestContext
   return { ...body, credential: await hashIfPlain(body.credential, context, made) };
 }
 
-function asStored(body: Change, { broker, profile }: ServerContext): Change {
+export function asStored<C extends Change | PlannedAccessChange>(
+  body: C,
+  { broker, profile }: ServerContext,
+): C {
   if ('rule' in body) return { ...body, rule: ruleAsStored(body.rule, broker.access, profile.ldap) };
   return 'group' in body ? { ...body, group: groupAsStored(body, broker.access) ?? body.group } : body;
 }

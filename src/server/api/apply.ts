@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import { listOf, resultSchema, serverNameSchema } from '../../admin/index.ts';
+import { outcomeSchema } from '../settings/outcomes.ts';
 import { endpoint } from './admin-endpoint.ts';
 
 const change = z.object({
@@ -18,6 +19,15 @@ const change = z.object({
 const planId = {
   hash: z.string().describe('Identifies both files and the changes.'),
   servers: listOf(serverNameSchema).describe('The servers that take part.'),
+};
+
+/** What every change of settings reports. */
+export const changeReportShape = {
+  warnings: listOf(z.string()),
+  effects: listOf(z.string()).describe(
+    'Those of the warnings that say who is cut off, or which messages are removed.',
+  ),
+  outcomes: listOf(outcomeSchema).describe('For each server, whether it uses the change once that is made.'),
 };
 
 export const applyEndpoint = endpoint({
@@ -43,7 +53,7 @@ export const applyEndpoint = endpoint({
     ...planId,
     file: z.string().describe('The profile on the machine of this server.'),
     changes: listOf(change),
-    warnings: listOf(z.string()),
+    ...changeReportShape,
     restart: listOf(serverNameSchema).describe(
       'The servers that need a restart afterwards, the standby first.',
     ),

@@ -9,6 +9,7 @@ import {
 } from '../../admin/index.ts';
 import type { ServerContext } from '../context.ts';
 import { accessChangeEndpoint, accessEndpoint } from './access.ts';
+import { accessPreviewEndpoint } from './access-preview.ts';
 import { applyEndpoint } from './apply.ts';
 import { backupEndpoint } from './backup.ts';
 import { certificateEndpoint } from './certificate.ts';
@@ -32,7 +33,8 @@ import { forwardQueueEndpoint } from '../../features/forwards/server/forward-que
 import { historyEndpoint } from './history.ts';
 import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
-import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
+import { profileChangeEndpoint, profileEndpoint } from './profile.ts';
+import { profilePartEndpoint } from './profile-part.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
 import {
   pairEndpoint,
@@ -121,6 +123,7 @@ export const endpoints = {
   'POST /replace': replaceEndpoint,
   'POST /ca-key': caKeyEndpoint,
   'POST /access': accessChangeEndpoint,
+  'POST /access-preview': accessPreviewEndpoint,
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,
   'POST /subscriptions': subscriptionEndpoint,

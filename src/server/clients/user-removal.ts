@@ -44,6 +44,24 @@ export class UserRemoval {
     return ['allow', 'deny'].flatMap((effect) => own.filter((rule) => rule.effect === effect));
   }
 
+  /** Yields what `endSessions` would delete, and null for everything else that it visits. */
+  *belongingsOf(
+    name: string,
+  ): Generator<Readonly<{ kind: 'session' | 'queue'; name: string; messages: number }> | null> {
+    const { broker } = this.#deps;
+    if (this.#isStillUsed(name)) return;
+    for (const { user, clientId, queue } of broker.sessions())
+      yield user === name ? { kind: 'session', name: clientId, messages: queue.length } : null;
+    for (const queue of broker.queues.all())
+      yield ownerOf(queue) === name
+        ? {
+            kind: 'queue',
+            name: queue.terms?.subscription?.name ?? queue.name,
+            messages: this.#messagesIn(queue),
+          }
+        : null;
+  }
+
   /**
    * Ends the sessions of a removed user. The queues of one client ID count as one session. Must be called when the removal is committed, because until then the user
    * may open more. Never fulfils if this server stops being active first.
@@ -72,8 +90,7 @@ export class UserRemoval {
       const batch = queues
         .slice(at, at + END_BATCH)
         .filter((one) => ownerOf(broker.queues.get(one.name)) === name);
-      for (const { name: own, queue } of batch)
-        ended.messages += queue.length + (broker.queues.get(deadLetterQueueOf(own))?.queue.length ?? 0);
+      for (const queue of batch) ended.messages += this.#messagesIn(queue);
       await Promise.all(batch.map((one) => new Promise<void>((done) => destinations.remove(one.name, done))));
     }
     return ended;
@@ -131,6 +148,10 @@ export class UserRemoval {
     await turnsOf(clock).each(broker.queues.all(), (queue) => note(ownerOf(queue)));
     this.#unknown = { since: userRevocation, owners };
     return owners;
+  }
+
+  #messagesIn({ name, queue }: DeclaredQueueView): number {
+    return queue.length + (this.#deps.broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0);
   }
 
   #end(clientIds: readonly string[]): Promise<void> {

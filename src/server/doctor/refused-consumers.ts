@@ -1,7 +1,7 @@
-/** Finds the consumers that a rule turns away: from a queue that collects a denied topic, or from a subscription of their session. */
+/** Finds the consumers that a rule turns away from a queue that collects a denied topic. */
 import { isQueueFamily, QUEUES, shellQuote, visibleText, type SlicedWork } from '../../base/index.ts';
 import { appliesTo, groupKey, isOverlap, levelsOf, type Rule } from '../../core/access/index.ts';
-import { hasLossMark, queueAddress } from '../../core/broker/index.ts';
+import { queueAddress } from '../../core/broker/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { collectedTopicsOf } from '../../runtime/access/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
@@ -12,7 +12,6 @@ export type RefusedConsumerDeps = Pick<ServerCore, 'broker' | 'access'> &
 type Client = Readonly<{ user: string | null; clientId: string }>;
 
 const NAMED_MAX = 10;
-const CLIENT_ID_MAX = 200;
 /** A pair can have 100,000 users and 10,000 queues. */
 const CHECKS_MAX = 200_000;
 
@@ -60,30 +59,6 @@ const warningOf = (found: ReadonlySet<string>): string | null =>
 
 const listText = (names: readonly string[]): string =>
   names.slice(0, NAMED_MAX).join(', ') + (names.length > NAMED_MAX ? ' and others' : '');
-
-/** Returns a warning that names the durable sessions that lose a subscription after this rule was added; null if there are none. */
-export function* unsubscribedSessions(
-  { broker, access }: RefusedConsumerDeps,
-  rule: Rule,
-): SlicedWork<string | null> {
-  // The first rule denies everything that it does not allow.
-  if (broker.access.ruleCount > 1 && (rule.effect === 'allow' || rule.action === 'publish')) return null;
-  const found: string[] = [];
-  for (const session of broker.sessions()) {
-    const { user, clientId, subscriptions } = session;
-    const owner = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
-    // The server may have removed the subscription already.
-    const isAffected =
-      hasLossMark(session) ||
-      [...subscriptions.values()].some(({ filter }) => !access.maySubscribe(owner, filter));
-    if (isAffected && found.push(visibleText(shellQuote(clientId.slice(0, CLIENT_ID_MAX)))) > NAMED_MAX)
-      break;
-    yield 1 + subscriptions.size;
-  }
-  return found.length === 0
-    ? null
-    : `these sessions lose the subscriptions that the rules don't allow, and get no messages for them until their clients subscribe again: ${listText(found)}`;
-}
 
 const readersOf = ({ broker }: RefusedConsumerDeps, queue: string): Client[] =>
   broker.queues.readersOf(queue).map((reader) => ({

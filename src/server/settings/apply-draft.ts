@@ -99,12 +99,15 @@ const startsWith = (path: readonly string[], start: readonly string[]): boolean 
   start.every((name, n) => name === path[n]);
 const overlap = (a: readonly string[], b: readonly string[]): boolean => startsWith(a, b) || startsWith(b, a);
 
-/** `keys`: those to apply. `values`: those among them that the other server has handed over. */
+/**
+ * `keys`: those to apply. `values`: those among them that the other server has handed over. `edits`: present if their
+ * values were typed, and `bytes` has them already.
+ */
 export async function draftApply(
   request: ProfileRequest,
   bytes: Uint8Array,
   now: ServerSettings,
-  { keys, values }: Readonly<{ keys: readonly string[]; values: LeavesByKey }>,
+  { keys, values, edits }: Readonly<{ keys: readonly string[]; values: LeavesByKey; edits?: unknown }>,
 ): Promise<ApplyDraft> {
   const text = decodeText(bytes);
   const before = await checkText({ ...request, purpose: 'look' }, text);
@@ -112,7 +115,7 @@ export async function draftApply(
   const applied = withKeys(now.applied, after.snapshot, keys);
   const running = nextRunning(now.running, applied, request.home);
   const changes = profileKeys()
-    .filter(({ key }) => keys.includes(key))
+    .filter(({ path }) => keys.some((key) => startsWith(key.split('.'), path)))
     .flatMap((key): PlannedChange[] => {
       const needsRestart = settingChanges(key, running, applied).length > 0;
       // The running value stays if the change only undoes an edit, or one that waits for a restart.
@@ -123,12 +126,16 @@ export async function draftApply(
     });
   const fromEnvironment = environmentPaths(text);
   const lost = changes.find(({ path }) => fromEnvironment.some((one) => startsWith(one, path)));
-  if (lost !== undefined) throw applyError('LS_APPLY_ENVIRONMENT', lost.path.join('.'));
+  // An edit of the file can be undone, but a typed value may be meant only for now.
+  if (lost !== undefined && edits === undefined)
+    throw applyError('LS_APPLY_ENVIRONMENT', lost.path.join('.'));
   // A warning about a section, such as a listener that stays off, may name a key that was not edited.
   const sections = keys.map((key) => key.split('.').slice(0, 2));
   const warnings = after.warnings
     .filter(({ key }) => key !== undefined && sections.some((one) => overlap(key.split('.'), one)))
     .map((issue) => `${issue.where}: ${issue.text}`);
+  if (lost !== undefined)
+    warnings.push(`the container sets ${lost.path.join('.')} from its environment again at its next start`);
   return { bytes: encoded, file: after.snapshot, running, applied, changes, warnings };
 }
 

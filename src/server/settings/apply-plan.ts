@@ -1,7 +1,14 @@
 /** Plans an apply: decides for each key which server's file has the value to use, and which server must take it. */
 import { otherServer, type ServerName } from '../../base/index.ts';
 import type { PairSecrets } from '../../io/tls-port/index.ts';
-import { counterpartOf, isShared, profileKeys, type Leaf, type LeavesByKey } from '../../profile/index.ts';
+import {
+  counterpartOf,
+  isShared,
+  profileKeys,
+  type Leaf,
+  type LeavesByKey,
+  type ProfileChange,
+} from '../../profile/index.ts';
 import type { Origin } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { KeyHistory } from './settings-history.ts';
@@ -32,13 +39,15 @@ export type Inspection = Readonly<{
   secrets?: SecretsState | undefined;
 }>;
 
-/** A change for the copy of the other server's profile. It is made only if the copy has one of the `former` digests. */
-export type CopyChange = Readonly<{ key: string; leaves: readonly Leaf[]; former: readonly string[] }>;
+/** A change for the copy of the other server's profile. With `former`, it is made only if the copy has one of these digests. */
+export type CopyChange = Readonly<{ key: string; leaves: readonly Leaf[]; former?: readonly string[] }>;
 
-/** One server's part. `keys`: those to apply from its file, after it has written `values` there. */
+/** One server's part. `keys`: those to apply from its file, after it has written `edits` and `values` there. */
 export type ApplyPart = Readonly<{
   hash: string;
   keys: readonly string[];
+  /** Values as an operator has typed them. */
+  edits?: readonly ProfileChange[];
   values: LeavesByKey;
   copy: readonly CopyChange[];
 }>;

@@ -8,6 +8,7 @@ import {
   digestOf,
   isSecret,
   leavesOf,
+  optionAt,
   profileErrors,
   profileKeys,
   profileOfSnapshot,
@@ -17,7 +18,7 @@ import {
 import type { AppliedSettings } from './applied-settings.ts';
 import type { ApplyDraft } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
-import type { ApplySteps, ApplyTicket, CheckedPart } from './apply-pair.ts';
+import type { ApplySteps, ApplyTicket, CheckedPart, SettingsPreview } from './apply-steps.ts';
 import { sharedKeys, type ApplyPart, type Inspection, type KeyState } from './apply-plan.ts';
 import { LEVEL_KEY, NEW_DEFAULTS } from './last-release.ts';
 import { plannedSockets } from './listen-check.ts';
@@ -35,8 +36,9 @@ export type LocalApplyDeps = Readonly<{
   file: Pick<ProfileFile, ProfileCall>;
   settings: AppliedSettings;
   tryForward: (profile: Profile, name: string) => Promise<ConnectionTestResult>;
-  /** Returns warnings, or throws `SaveError`. */
-  checkQueues?: (profile: Profile) => readonly string[];
+  /** Never rejects. `before`: the settings that were applied last. */
+  preview: (before: Profile, next: Profile) => Promise<SettingsPreview>;
+  isActive: () => boolean;
   /** Identifies the process of the other server; null while it is not connected. */
   peerId: () => string | null;
   record: (what: string, by: string) => void;
@@ -65,8 +67,14 @@ export class LocalApply {
   steps(caller: 'self' | 'peer'): ApplySteps {
     return {
       inspect: () => this.#inspect(caller),
+      draft: async (edits) => {
+        const { file, settings } = this.#deps;
+        // The text has secrets.
+        const { bytes: _, store: __, ...draft } = await file.draft(edits, settings.now.running.profile);
+        return draft;
+      },
       check: (part) => this.#check(part, caller),
-      prepare: (ticket, part) => this.#prepare(ticket, part, caller === 'peer' ? this.#deps.peerId() : null),
+      prepare: (ticket, part) => this.#prepare(ticket, part, caller),
       write: (ticket) => this.#write(ticket),
       activate: (ticket) => this.#activate(ticket),
       finish: (ticket) => this.#finish(ticket),
@@ -75,25 +83,12 @@ export class LocalApply {
   }
 
   /** Throws `SaveError` while an apply is in progress. */
-  refuseIfBusy(): void {
+  #refuseIfBusy(): void {
     const { clock, peerId } = this.#deps;
     const held = this.#reservation;
     if (held === null || clock.now() >= held.until) return;
     const isOrphaned = held.peerId !== null && held.peerId !== peerId() && held.until !== Infinity;
     if (!isOrphaned) throw applyError('LS_APPLY_BUSY', held.by);
-  }
-
-  /** Takes the keys that the API has just saved into effect, and no other edit of the file. */
-  async activateSaved(by: string): Promise<void> {
-    const { file, settings } = this.#deps;
-    this.refuseIfBusy();
-    this.#reservation = { id: '', by, peerId: null, until: Infinity };
-    try {
-      const draft = await file.draftSaved(settings.now);
-      if (draft !== null) await settings.activate(draft);
-    } finally {
-      this.#reservation = null;
-    }
   }
 
   async #inspect(caller: 'self' | 'peer'): Promise<Inspection> {
@@ -142,15 +137,13 @@ export class LocalApply {
     const { file, settings } = this.#deps;
     const draft = await file.draftApply(settings.now, part);
     const profile = profileOfSnapshot(draft.applied);
-    // Both servers would find the same.
-    const ofQueues = caller === 'self' ? (this.#deps.checkQueues?.(profile) ?? []) : [];
     const tries = Object.keys(profile.forwards)
       .filter((name) => profile.forwards[name]?.enabled)
       .filter((name) => draft.changes.some(({ path }) => path[0] === 'forwards' && path[1] === name))
       .map((name) => this.#forwardWarnings(profile, name));
     return {
-      ...this.#checkedPart(draft),
-      warnings: [...draft.warnings, ...(await Promise.all(tries)).flat(), ...ofQueues],
+      ...(await this.#checkedPart(draft, caller)),
+      warnings: [...draft.warnings, ...(await Promise.all(tries)).flat()],
     };
   }
 
@@ -161,22 +154,31 @@ export class LocalApply {
     return [`forward ${name} does not work from there: ${why}${todo === '' ? '' : `. ${todo}`}`];
   }
 
-  async #prepare(ticket: ApplyTicket, part: ApplyPart, peerId: string | null): Promise<CheckedPart> {
+  async #prepare(ticket: ApplyTicket, part: ApplyPart, caller: 'self' | 'peer'): Promise<CheckedPart> {
     const { file, settings, clock } = this.#deps;
-    this.refuseIfBusy();
+    this.#refuseIfBusy();
+    const peerId = caller === 'peer' ? this.#deps.peerId() : null;
     const held: Reservation = { ...ticket, peerId, until: clock.now() + RESERVED_MS };
     this.#reservation = held;
     const draft = await file.draftApply(settings.now, part);
     held.prepared = { part, draft };
-    return this.#checkedPart(draft);
+    return this.#checkedPart(draft, caller);
   }
 
-  #checkedPart({ changes, warnings, running, applied, file }: ApplyDraft): CheckedPart {
-    const { machine } = this.#deps;
+  async #checkedPart(
+    { changes, warnings, running, applied, file }: ApplyDraft,
+    caller: 'self' | 'peer',
+  ): Promise<CheckedPart> {
+    const { machine, settings, isActive } = this.#deps;
     const needsRestart = allChanges(running, applied).length > 0;
     const ports =
       machine === undefined ? undefined : { machine, sockets: plannedSockets(file.profile, running.profile) };
-    return { changes, warnings, needsRestart, ports };
+    if (caller === 'peer' && !isActive()) return { changes, warnings, needsRestart, ports };
+    const preview =
+      changes.length === 0
+        ? { effects: [], warnings: [], delays: [] }
+        : await this.#deps.preview(profileOfSnapshot(settings.now.applied), profileOfSnapshot(applied));
+    return { changes, warnings, needsRestart, ports, preview };
   }
 
   async #write(ticket: ApplyTicket): Promise<void> {
@@ -188,12 +190,13 @@ export class LocalApply {
 
   async #activate(ticket: ApplyTicket): Promise<void> {
     const { settings, record, clock } = this.#deps;
-    const { held, draft } = this.#prepared(ticket);
+    const { held, part, draft } = this.#prepared(ticket);
     held.isWritten = false;
     // A service may take long to stop.
     held.until = Infinity;
     try {
-      if (draft.changes.length > 0) record(eventText(draft), ticket.by);
+      if (draft.changes.length > 0)
+        record(`${part.edits === undefined ? 'apply: ' : ''}${eventText(draft)}`, ticket.by);
       await settings.activate(draft);
     } finally {
       held.until = clock.now() + RESERVED_MS;
@@ -233,11 +236,12 @@ export class LocalApply {
 
 /** Operators of every role read events, so a value is shown only if it is a limit, a time or the like. */
 function eventText({ changes }: ApplyDraft): string {
-  const editable = new Set(profileKeys().flatMap(({ key, option }) => (option.isChangeable ? [key] : [])));
   const texts = changes.slice(0, EVENT_CHANGES_MAX).map(({ path, kind, before, after }) => {
     const key = path.join('.');
-    return editable.has(key) ? `${key}: ${before} → ${after}` : `${key} ${kind}`;
+    return optionAt(key)?.isChangeable === true && kind === 'changed'
+      ? `${key}: ${before} → ${after}`
+      : `${key} ${kind}`;
   });
   const more = changes.length - texts.length;
-  return `apply: ${texts.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  return `${texts.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

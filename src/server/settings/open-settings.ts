@@ -12,16 +12,11 @@ import {
 import type { ServerCore } from '../../runtime/server/index.ts';
 import type { ProfileReport } from '../../reports/index.ts';
 import { AppliedSettings, type SharedDigests } from './applied-settings.ts';
-import {
-  applyPair,
-  PeerMissingError,
-  type ApplyRequest,
-  type ApplySteps,
-  type ApplyPair,
-} from './apply-pair.ts';
+import { applyPair, type ApplyRequest, type ApplyPair } from './apply-pair.ts';
+import { PeerMissingError, type ApplySteps } from './apply-steps.ts';
+import { editPair, type EditRequest, type EditResult } from './edit-pair.ts';
 import { LocalApply, type LocalApplyDeps } from './local-apply.ts';
-import { SaveError } from './save-error.ts';
-import { refusalFromError } from './save-pair.ts';
+import { refusalFromError, SaveError } from './save-error.ts';
 import { SettingsHistory, type HistoryFile } from './settings-history.ts';
 import { SecretMonitor } from './secret-monitor.ts';
 
@@ -32,10 +27,7 @@ const RECHECK_MS = 30_000;
 /** Each step checks a whole profile several times, or tries forwards. */
 const STEP_MS_MAX = 30_000;
 
-export type SettingsDeps = Pick<
-  LocalApplyDeps,
-  'file' | 'tryForward' | 'checkQueues' | 'record' | 'machine'
-> &
+export type SettingsDeps = Pick<LocalApplyDeps, 'file' | 'tryForward' | 'preview' | 'record' | 'machine'> &
   Pick<ApplyPair, 'setWitnessKeys'> &
   Readonly<{
     secretFaults: (profile: Profile) => Promise<readonly SecretFault[]>;
@@ -50,14 +42,16 @@ export type SettingsDeps = Pick<
     random: Pick<Random, 'id'>;
   }>;
 
-export type OpenSettings = Pick<LocalApply, 'refuseIfBusy' | 'activateSaved'> &
-  Readonly<{
-    apply: (request: Omit<ApplyRequest, 'id'>) => ReturnType<typeof applyPair>;
-    report: () => ProfileReport | null;
-    differs: AppliedSettings['differs'];
-    next: () => AppliedSettings['next'];
-    close: () => void;
-  }>;
+export type OpenSettings = Readonly<{
+  apply: (request: Omit<ApplyRequest, 'id'>) => ReturnType<typeof applyPair>;
+  edit: (request: EditRequest, by: string) => Promise<EditResult>;
+  /** The steps of each server while the other one has the last release, and is connected; otherwise null. */
+  stepsWithLastRelease: () => ApplyPair['steps'] | null;
+  report: () => ProfileReport | null;
+  differs: AppliedSettings['differs'];
+  next: () => AppliedSettings['next'];
+  close: () => void;
+}>;
 
 type StepRequest = Readonly<{ step: keyof ApplySteps; args: readonly unknown[] }>;
 type StepResponse = Readonly<{ kind: 'done'; value: unknown }> | ReturnType<typeof refusalFromError>;
@@ -78,7 +72,8 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
       return response.kind === 'answered' ? (response.value as SharedDigests) : null; // Sent by the other server.
     },
   });
-  const local = new LocalApply({ ...deps, settings, peerId });
+  const isActive = (): boolean => serves(pair.state);
+  const local = new LocalApply({ ...deps, settings, peerId, isActive });
   const secrets = new SecretMonitor({ ...deps, history: settings.history });
   const confidential = { isConfidential: true };
   // Both requests are sent by the other server.
@@ -88,7 +83,13 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     confidential,
   );
   rpc.handle(APPLY_SUBJECT, (body) => runStep(local.steps('peer'), body as StepRequest), confidential);
-  const steps = { [me]: local.steps('self'), [otherServer(me)]: peerSteps(deps) };
+  const both: ApplyPair = {
+    me,
+    setWitnessKeys: deps.setWitnessKeys,
+    active: () => (isActive() ? me : otherServer(me)),
+    // Both server names are present.
+    steps: { [me]: local.steps('self'), [otherServer(me)]: peerSteps(deps) } as ApplyPair['steps'],
+  };
   let readAt = clock.now();
   const stops = [
     repeat(clock, () => settings.compare()),
@@ -102,22 +103,12 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     }),
   ];
   return {
-    apply: (request) =>
-      applyPair(
-        // Both server names are present.
-        {
-          me,
-          setWitnessKeys: deps.setWitnessKeys,
-          active: () => (serves(pair.state) ? me : otherServer(me)),
-          steps: steps as Record<typeof me, ApplySteps>,
-        },
-        { ...request, id: random.id() },
-      ),
+    apply: (request) => applyPair(both, { ...request, id: random.id() }),
+    edit: (request, by) => editPair(both, request, { id: random.id(), by }),
+    stepsWithLastRelease: () => (settings.hasOlderPeer && peerId() !== null ? both.steps : null),
     report: () => secrets.addTo(settings.report()),
     differs: (key) => settings.differs(key),
     next: () => settings.next,
-    refuseIfBusy: () => local.refuseIfBusy(),
-    activateSaved: (by) => local.activateSaved(by),
     close: () => stops.forEach((stop) => stop()),
   };
 }
@@ -159,13 +150,14 @@ function peerSteps({ rpc, running }: SettingsDeps): ApplySteps {
     const response = await rpc.request(APPLY_SUBJECT, { step, args } satisfies StepRequest, timeoutMs);
     if (response.kind !== 'answered') throw new PeerMissingError(response.why);
     const result = response.value as StepResponse; // Sent by `runStep`.
-    if (result.kind === 'refused') throw new SaveError(result.code, result.why);
+    if (result.kind !== 'done') throw new SaveError(result.code, result.why);
     return result.value;
   };
   const remote = <S extends keyof ApplySteps>(step: S): ApplySteps[S] =>
     ((...args: readonly unknown[]) => call(step, args)) as ApplySteps[S]; // The other server has the same types.
   return {
     inspect: remote('inspect'),
+    draft: remote('draft'),
     check: remote('check'),
     prepare: remote('prepare'),
     write: remote('write'),

@@ -18,10 +18,8 @@ import {
   draftProfile,
   leavesOf,
   loadProfile,
-  nextRunning,
   profileKeys,
   withEditLock,
-  withKeys,
   hashOf,
   profileErrors,
   settingsIn,
@@ -48,9 +46,6 @@ import { replaceFile } from './replace-file.ts';
 import { SaveError, saveErrorFor } from './save-error.ts';
 import { validateStart } from './start-check.ts';
 
-/** `former`: the value that was replaced. */
-export type ReplacedValue = ProfileChange & Readonly<{ former: string }>;
-
 /** Number of previous versions to keep in the store, so that an operator can go back. */
 const BACKUPS_MAX = 10;
 
@@ -58,8 +53,6 @@ export class ProfileFile {
   readonly #request: ProfileRequest;
   /** The last change, which may be rolled back if the other server can't save its part. */
   #last: Readonly<{ former: Uint8Array; hash: string }> | null = null;
-  /** What `save` has written last, until it is taken into effect. */
-  #saved: Readonly<{ bytes: Uint8Array; keys: readonly string[] }> | null = null;
   /** Settles when no write is in progress. */
   #written: Promise<unknown> = Promise.resolve();
 
@@ -120,30 +113,21 @@ export class ProfileFile {
     const { file } = this.#request;
     const bytes = await bytesIn(file);
     if (hashOf(bytes) !== part.hash) throw applyError('LS_APPLY_CHANGED');
-    const draft = await draftApply(this.#request, bytes, now, part);
+    const { edits = [] } = part;
+    const edited = edits.length === 0 ? null : await this.#draft(bytes, edits, now.running.profile);
+    const error = saveErrorFor(edited?.faults ?? []);
+    if (error !== null) throw error;
+    const found = await draftApply(this.#request, edited?.bytes ?? bytes, now, part);
+    const isEdited = edited !== null && hashOf(edited.bytes) !== part.hash;
+    const draft = { ...found, bytes: found.bytes ?? (isEdited ? edited.bytes : null) };
     const why = draft.bytes === null ? null : await whyReadOnly(file);
     if (why !== null) throw applyError('LS_APPLY_READ_ONLY', file, why);
     return draft;
   }
 
-  /** Returns the settings with the keys that `save` has just written, and with no other edit of the file. */
-  async draftSaved(now: ServerSettings): Promise<Pick<ApplyDraft, 'file' | keyof ServerSettings> | null> {
-    const saved = this.#saved;
-    this.#saved = null;
-    if (saved === null) return null;
-    const { snapshot } = await checkText({ ...this.#request, purpose: 'look' }, decodeText(saved.bytes));
-    const applied = withKeys(now.applied, snapshot, saved.keys);
-    return { file: snapshot, applied, running: nextRunning(now.running, applied, this.#request.home) };
-  }
-
   /** Replaces the text with this hash. `store`: the directory that keeps previous versions. */
   write(hash: string, bytes: Uint8Array, store: string): Promise<void> {
     return this.#serialised(async () => this.#write(await bytesIn(this.#request.file), hash, bytes, store));
-  }
-
-  /** Returns what was written. Rejects with `SaveError`, and the file is then unchanged. `running`: as for `draft`. */
-  save(hash: string, changes: readonly ProfileChange[], running?: Profile): Promise<ProfileDraft> {
-    return this.#serialised(() => this.#save(hash, changes, running));
   }
 
   /** Restores the text with this hash. Returns false if the last change did not replace it. */
@@ -158,18 +142,6 @@ export class ProfileFile {
     return written;
   }
 
-  async #save(hash: string, changes: readonly ProfileChange[], running?: Profile): Promise<ProfileDraft> {
-    const { file } = this.#request;
-    const former = await bytesIn(file);
-    const draft = await this.#draft(former, changes, running);
-    if (draft.hash !== hash) throw conflictError(file);
-    const error = saveErrorFor(draft.faults);
-    if (error !== null) throw error;
-    await this.#write(former, hash, draft.bytes, draft.store);
-    this.#saved = { bytes: draft.bytes, keys: changes.map(({ key }) => key) };
-    return draft;
-  }
-
   async #write(former: Uint8Array, hash: string, bytes: Uint8Array, store: string): Promise<void> {
     const { file } = this.#request;
     await written(file, async () => {
@@ -177,7 +149,6 @@ export class ProfileFile {
       await replace(file, hash, bytes);
     });
     this.#last = { former, hash: hashOf(bytes) };
-    this.#saved = null;
   }
 
   async #takeBack(hash: string): Promise<boolean> {
@@ -185,7 +156,6 @@ export class ProfileFile {
     if (last === null || hashOf(last.former) !== hash) return false;
     await written(this.#request.file, () => replace(this.#request.file, last.hash, last.former));
     this.#last = null;
-    this.#saved = null;
     return true;
   }
 
@@ -193,19 +163,6 @@ export class ProfileFile {
    * Applies changes of the other server's profile to its copy on this machine, because `lockstep init` writes both
    * profiles to both machines. Skips keys that had another value in the copy, and returns them.
    */
-  async copy(changes: readonly ReplacedValue[]): Promise<readonly string[]> {
-    const request = await this.#copyRequest();
-    if (request === null) return [];
-    const copy = new ProfileFile(request);
-    const { hash, bytes, former } = await copy.draft(changes);
-    // If both servers run on one machine, this is the file itself.
-    if (hashOf(bytes) === hash) return [];
-    const isBehind = (change: ReplacedValue, n: number): boolean => former[n]?.value === change.former;
-    if (changes.some(isBehind)) await copy.save(hash, changes.filter(isBehind));
-    return changes.filter((change, n) => !isBehind(change, n)).map(({ key }) => key);
-  }
-
-  /** The same for the changes of an apply. */
   async copyLeaves(changes: readonly CopyChange[]): Promise<readonly string[]> {
     const request = changes.length === 0 ? null : await this.#copyRequest();
     if (request === null) return [];
@@ -217,7 +174,7 @@ export class ProfileFile {
       const digest = digestOf(key, leavesOf(before.snapshot, key));
       return digest === digestOf(key, change.leaves)
         ? []
-        : [{ ...change, isBehind: change.former.includes(digest) }];
+        : [{ ...change, isBehind: change.former?.includes(digest) ?? true }];
     });
     const values = differing.flatMap(({ key, leaves, isBehind }) =>
       isBehind ? [[key, leaves] as const] : [],

@@ -26,12 +26,9 @@ export class ProfileThread implements Pick<ProfileFile, ProfileCall> {
 
   settings = this.#delegate('settings');
   draft = this.#delegate('draft');
-  save = this.#delegate('save');
   takeBack = this.#delegate('takeBack');
-  copy = this.#delegate('copy');
   read = this.#delegate('read');
   draftApply = this.#delegate('draftApply');
-  draftSaved = this.#delegate('draftSaved');
   write = this.#delegate('write');
   copyLeaves = this.#delegate('copyLeaves');
 

@@ -3,11 +3,11 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { FAMILY_PREFIX, isQueueFamily } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
-import { post } from '../api.ts';
-import { TextField, CommandButton, Select, Card, DataTable, type TableColumn } from '../components/index.ts';
+import { TextField, Select, Card, DataTable, type TableColumn } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import { asSentence, countText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
+import { AccessButton } from './access-button.tsx';
 
 type Rule = ResponseTo<'GET /access'>['rules'][number];
 export type AccessProps = Readonly<{
@@ -56,18 +56,18 @@ export function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
       name: 'orders',
       kind: 'act',
       cell: (rule) => (
-        <CommandButton
+        <AccessButton
           label="Remove …"
           isDestructive
           title="Remove this rule?"
           act="Remove the rule"
-          run={() => post('/access', { type: 'removeRule', rule })}
+          change={{ type: 'removeRule', rule }}
           closed={refresh}
         >
           <p>
             {whoText(rule)} {ruleText(rule)} <code>{rule.filter}</code>
           </p>
-        </CommandButton>
+        </AccessButton>
       ),
     },
   ];
@@ -102,11 +102,16 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
     filter: filter.value,
     clientId: null,
   };
-  const add = async (next: Rule): Promise<ResponseTo<'POST /access'>> => {
-    const report = await post('/access', { type: 'addRule', rule: next });
-    added(report.kind === 'done' ? report.warning : undefined);
-    return report;
-  };
+  const form = (next: Rule) => ({
+    isForm: true,
+    act: 'Add the rule',
+    change: { type: 'addRule', rule: next } as const,
+    opened: () => {
+      [who.value, effect.value, action.value, filter.value] = ['', 'allow', 'both', ''];
+    },
+    changed: (report: ResponseTo<'POST /access'>) =>
+      added(report.kind === 'done' ? report.warning : undefined),
+  });
   const family = { ...rule, filter: isQueueFamily(rule.filter) ? rule.filter : FAMILY_PREFIX + rule.filter };
   const fields = (name: string, subject = 'User, or * for everybody'): JSX.Element => (
     <>
@@ -120,28 +125,26 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
   );
   return (
     <div class="bar">
-      <CommandButton label="Add a rule …" title="Add a rule" act="Add the rule" run={() => add(rule)}>
+      <AccessButton label="Add a rule …" title="Add a rule" {...form(rule)}>
         {fields('Topic filter')}
-      </CommandButton>
+      </AccessButton>
       {whyForbidden('decide') === null ? (
         <>
-          <CommandButton
+          <AccessButton
             label="Add a queue rule …"
             title="Add a rule for a family of queues"
-            act="Add the rule"
-            run={() => add(family)}
+            {...form(family)}
           >
             {fields('Queues')}
             <p class="soft">
               A name in which * stands for any text, such as <code>HR.*</code>. The rule also covers their
               dead letters.
             </p>
-          </CommandButton>
-          <CommandButton
+          </AccessButton>
+          <AccessButton
             label="Add a group rule …"
             title="Add a rule for a group"
-            act="Add the rule"
-            run={() => add({ ...rule, isGroup: true })}
+            {...form({ ...rule, isGroup: true })}
           >
             {fields('Topics or queues', 'Group')}
             <p class="soft">
@@ -149,7 +152,7 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
               <code>queues#HR.*</code>. The rule applies to the group's local users and to its accounts in the
               directory.
             </p>
-          </CommandButton>
+          </AccessButton>
         </>
       ) : null}
     </div>

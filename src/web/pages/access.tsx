@@ -5,7 +5,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { Permissions } from '../../admin/index.ts';
-import { GRANTS, grantsText } from '../../base/index.ts';
+import { GRANTS, grantsText, OPERATOR_PASSWORD_LENGTH_MIN } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
 import {
@@ -21,6 +21,7 @@ import { whyForbidden, type CurrentUser } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
+import { AccessButton } from './access-button.tsx';
 import { More, ROWS_MAX, Rules, type AccessProps } from './access-rules.tsx';
 
 type Operator = ResponseTo<'GET /operators'>['operators'][number];
@@ -123,16 +124,7 @@ function Operators({
       kind: 'act',
       cell: ({ name, role, grants, until }) => (
         <div class="bar">
-          {/* Somebody else may have changed the role, and a new password must not change it back. */}
-          {until === null ? (
-            <PersonButton
-              key={role + grantsText(grants)}
-              roles={roles}
-              label="Change …"
-              known={{ name, role, grants }}
-              done={refresh}
-            />
-          ) : null}
+          <PersonButton roles={roles} label="Change …" known={{ name, role, grants, until }} done={refresh} />
           <CommandButton
             label="Remove …"
             isDestructive
@@ -184,7 +176,7 @@ function Operators({
 type PersonProps = Readonly<{
   label: string;
   roles: RoleTexts;
-  known: Omit<Operator, 'until'> | null;
+  known: Operator | null;
   others?: readonly Operator[];
   done: () => void;
 }>;
@@ -199,13 +191,15 @@ export const savePerson = async (
     ? { kind: 'refused', why: `${person.name} is already an operator: use Change or Remove in the list` }
     : post('/operators', { type: 'person', ...person });
 
-/** Adds a person, or replaces the role, the grants and the password. */
+/** Adds a person, or changes the role and the grants of an operator, and optionally the password. */
 function PersonButton({ label, roles, known, others = [], done }: PersonProps): JSX.Element {
-  const name = useSignal(known?.name ?? '');
-  const role = useSignal(known?.role ?? 'run');
-  const typed = {
-    read: useSignal(known?.grants?.read?.join(', ') ?? ''),
-    manage: useSignal(known?.grants?.manage?.join(', ') ?? ''),
+  const name = useSignal('');
+  const role = useSignal<Operator['role']>('run');
+  const typed = { read: useSignal(''), manage: useSignal('') };
+  // Somebody else may have changed the operator since the dialog was last open.
+  const reset = (): void => {
+    [name.value, role.value] = [known?.name ?? '', known?.role ?? 'run'];
+    for (const grant of GRANTS) typed[grant].value = known?.grants?.[grant]?.join(', ') ?? '';
   };
   const [read, manage] = GRANTS.map((grant) =>
     typed[grant].value.split(',').flatMap((one) => one.trim() || []),
@@ -218,7 +212,13 @@ function PersonButton({ label, roles, known, others = [], done }: PersonProps): 
       label={label}
       title={known === null ? 'Add an operator' : `Change the operator ${known.name}`}
       act={known === null ? 'Add the operator' : `Change ${known.name}`}
-      run={() => savePerson({ name: name.value, role: role.value, grants, password: password.value }, others)}
+      isForm
+      opened={reset}
+      run={() =>
+        known !== null && password.value === ''
+          ? post('/operators', { type: 'permissions', name: known.name, role: role.value, grants })
+          : savePerson({ name: name.value, role: role.value, grants, password: password.value }, others)
+      }
       closed={() => {
         password.value = '';
         done();
@@ -239,12 +239,15 @@ function PersonButton({ label, roles, known, others = [], done }: PersonProps): 
           set={(text) => (typed[grant].value = text)}
         />
       ))}
-      <TextField
-        name={known === null ? 'Password' : 'New password'}
-        type="password"
-        value={password.value}
-        set={(text) => (password.value = text)}
-      />
+      {known !== null && known.until !== null ? null : (
+        <TextField
+          name={known === null ? 'Password' : 'New password, or empty to keep it'}
+          type="password"
+          hint={`at least ${OPERATOR_PASSWORD_LENGTH_MIN} characters`}
+          value={password.value}
+          set={(text) => (password.value = text)}
+        />
+      )}
     </CommandButton>
   );
 }
@@ -278,20 +281,20 @@ function Users({ access, isStale, refresh }: AccessProps): JSX.Element {
             <GroupsButton name={name} groups={groups} done={refresh} />
           ) : null}
           <UserButton label="Change …" known={name} done={refresh} />
-          <CommandButton
+          <AccessButton
             label="Remove …"
             isDestructive
             title={`Remove the user ${name}?`}
             act={`Remove ${name}`}
             name={name}
-            run={() => post('/access', { type: 'removeUser', name })}
+            change={{ type: 'removeUser', name }}
             closed={refresh}
           >
             <p>
               Its clients are disconnected. Their sessions, durable subscriptions and temporary queues end,
               with all queued messages. Its rules are removed too.
             </p>
-          </CommandButton>
+          </AccessButton>
         </div>
       ),
     },
@@ -319,17 +322,13 @@ function UserButton({ label, known, done }: UserProps): JSX.Element {
   const password = useSignal('');
   const name = known ?? typed.value;
   return (
-    <CommandButton
+    <AccessButton
       label={label}
       title={known === null ? 'Add a user' : `Give ${known} a new password?`}
       act={known === null ? 'Add the user' : 'Set the new password'}
-      run={() =>
-        post('/access', {
-          type: known === null ? 'addUser' : 'setPassword',
-          name,
-          credential: password.value,
-        })
-      }
+      isForm
+      change={{ type: known === null ? 'addUser' : 'setPassword', name, credential: password.value }}
+      opened={() => (typed.value = '')}
       closed={() => {
         password.value = '';
         done();
@@ -346,7 +345,7 @@ function UserButton({ label, known, done }: UserProps): JSX.Element {
         value={password.value}
         set={(text) => (password.value = text)}
       />
-    </CommandButton>
+    </AccessButton>
   );
 }
 
@@ -361,19 +360,20 @@ function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
     ...Object.fromEntries(groups.map((group) => [group, `Remove from ${group}`])),
   };
   return (
-    <CommandButton
+    <AccessButton
       label="Groups …"
       title={`Change the groups of ${name}`}
       act={left.value === '' ? 'Add to the group' : 'Remove from the group'}
-      opened={() => (left.value = '')}
-      run={() =>
-        post(
-          '/access',
-          left.value === ''
-            ? { type: 'joinGroup', name, group: typed.value.trim() }
-            : { type: 'leaveGroup', name, group: left.value },
-        ).finally(done)
+      isForm
+      opened={() => {
+        [left.value, typed.value] = ['', ''];
+      }}
+      change={
+        left.value === ''
+          ? { type: 'joinGroup', name, group: typed.value.trim() }
+          : { type: 'leaveGroup', name, group: left.value }
       }
+      closed={done}
     >
       <Select<string>
         name="Change"
@@ -385,6 +385,6 @@ function GroupsButton({ name, groups, done }: GroupsProps): JSX.Element {
         <TextField name="Group" value={typed.value} set={(text) => (typed.value = text)} />
       ) : null}
       <p class="soft">The change also applies to clients that are connected.</p>
-    </CommandButton>
+    </AccessButton>
   );
 }

@@ -5,12 +5,13 @@ import { useEffect, useRef } from 'preact/hooks';
 import { pluralText, SERVERS, type ServerName } from '../../base/index.ts';
 import { Button, SearchField, Select, Card, PageTitle } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
-import { latestPair, route } from '../state.ts';
+import { isStale, latestPair, route } from '../state.ts';
 import { asSentence } from '../format.ts';
 import {
   edits,
   editIssues,
-  isApplied,
+  lastSave,
+  processes,
   keepLoading,
   leftToDo,
   loadProfiles,
@@ -31,6 +32,8 @@ import { OptionRow } from './settings/option.tsx';
 import { RestartNote } from './settings/restart-note.tsx';
 import { UnsavedNote } from './settings/unsaved-note.tsx';
 
+const SAVED_NOTE_MS = 60_000;
+
 const SHOWN = {
   everyday: 'everyday settings',
   changed: 'changed from the defaults',
@@ -42,8 +45,7 @@ export function SettingsPage(): JSX.Element {
   const search = useSignal('');
   const shown = useSignal<Shown>('everyday');
   // A restarted server runs with new values.
-  const processes = SERVERS.map((server) => latestPair.value?.[server]?.pid ?? '').join(' ');
-  useEffect(keepLoading, [processes]);
+  useEffect(keepLoading, [processes.value]);
   // So does one whose file was edited or applied. While the user types, the next save must find that as a conflict.
   const reports = JSON.stringify(SERVERS.map((server) => latestPair.value?.[server]?.profile));
   const loadedReports = useRef(reports);
@@ -83,13 +85,7 @@ export function SettingsPage(): JSX.Element {
       </PageTitle>
       <MismatchNote />
       {edits.value.length > 0 ? <UnsavedNote /> : <RestartNote />}
-      {isApplied.value ? (
-        <section class="note dim">
-          <p role="status">
-            <b>Saved.</b> The servers use the new values now.
-          </p>
-        </section>
-      ) : null}
+      <SavedNote />
       <ApplyNote />
       <LeftToDo />
       {SERVERS.map((server) => (
@@ -178,6 +174,27 @@ const ColumnHeadings = (): JSX.Element => (
     </div>
   </div>
 );
+
+/** Ends when a server stops or starts, when the user leaves the page, and after a while. */
+function SavedNote(): JSX.Element | null {
+  const saved = lastSave.value;
+  useEffect(() => () => void (lastSave.value = null), []);
+  useEffect(() => {
+    const timer = setTimeout(() => (lastSave.value = null), SAVED_NOTE_MS);
+    return () => clearTimeout(timer);
+  }, [saved]);
+  if (saved === null || saved.processes !== processes.value || isStale.value) return null;
+  return (
+    <section class="note dim">
+      <div role="status">
+        <b>Saved.</b>
+        {saved.texts.map((text) => (
+          <p key={text}>{text}</p>
+        ))}
+      </div>
+    </section>
+  );
+}
 
 function LeftToDo(): JSX.Element | null {
   if (leftToDo.value.length === 0) return null;

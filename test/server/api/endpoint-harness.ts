@@ -55,7 +55,7 @@ export class EndpointHarness {
       queueMeter: { flowOf: () => null, now: () => 0 },
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
-      settings: { refuseIfBusy: () => undefined, activateSaved: async () => undefined, differs: () => false },
+      settings: { differs: () => false },
       guard: { failures: [] },
       readiness: { whyUnready: () => new Map() },
       amqp: { size: 0, clients: () => [], clientsOf: () => [] },

@@ -1,9 +1,9 @@
 /** Commands that change the settings of a queue or pause it, and the advice to turn on backoff. */
 import { expect, test } from 'vitest';
-import { required } from '../../../src/base/index.ts';
+import { required, runToCompletion } from '../../../src/base/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
 import { automaticQueue } from '../../../src/runtime/queues/client-queues.ts';
-import { checkQueueChanges } from '../../../src/server/settings/queue-check.ts';
+import { queueEffects, takenOverQueues } from '../../../src/server/preview/backlog-effects.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const set = (settings: object, more = {}) => ({ type: 'set', name: 'q', settings, ...more }) as const;
@@ -15,7 +15,7 @@ test('`set` keeps whenExpired of a queue that a client has created, and the prof
   await command(set({ sizeMax: '5GiB' }));
   expect((await list('q')).details).toMatchObject({ sizeMax: 5 * 2 ** 30, whenExpired: 'deadLetter' });
   const next = { ...profile, queues: { q: { from: [], sizeMax: 1e6 } } };
-  expect(checkQueueChanges({ broker, resolver } as never, next as never)).toEqual([
+  expect(takenOverQueues({ broker, resolver } as never, next as never)).toEqual([
     expect.stringContaining('"q", which loses whenExpired: deadLetter.'),
   ]);
 });
@@ -89,7 +89,7 @@ test('`set`, `pause` and an apply say how many messages would be dropped, and a 
   const warnings = [expect.stringMatching(/"q".* will drop 3 of its 5 messages/)];
   const next = { ...profile, queueSettings: { '*': { messagesMax: 3 } } };
   const server = { broker, resolver };
-  expect(checkQueueChanges(server as never, next as never)).toEqual(warnings);
+  expect(runToCompletion(queueEffects(server as never, next as never))).toEqual(warnings);
   expect(await command(set({ messagesMax: 3 }, { dryRun: true }))).toMatchObject({ warnings });
   expect(await command({ type: 'pause', name: 'q', dryRun: true })).toMatchObject({
     warnings: [expect.stringContaining('space for 999,995 more messages')],

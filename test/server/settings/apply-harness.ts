@@ -6,6 +6,7 @@ import { otherServer, SERVERS, type ServerName } from '../../../src/base/index.t
 import type { PairSecrets } from '../../../src/io/tls-port/index.ts';
 import type { RpcHandler } from '../../../src/ports/index.ts';
 import {
+  hashOf,
   loadProfile,
   RunningProfile,
   secretFaults,
@@ -13,6 +14,7 @@ import {
   type ProfileRequest,
 } from '../../../src/profile/index.ts';
 import { applyEndpoint } from '../../../src/server/api/apply.ts';
+import type { PairEdit } from '../../../src/server/settings/edit-pair.ts';
 import type { ApplyRequest } from '../../../src/server/settings/apply-pair.ts';
 import {
   openSettings,
@@ -122,6 +124,26 @@ export class ApplyHarness {
       : result;
   }
 
+  hashes = async (): Promise<Record<ServerName, string>> => ({
+    primary: hashOf(await readFile(this.path('primary'))),
+    secondary: hashOf(await readFile(this.path('secondary'))),
+  });
+
+  /** Does what the web console and `lockstep profiles set` do. */
+  async set(
+    changes: readonly PairEdit[],
+    {
+      server = 'primary' as ServerName,
+      hashes = null as Record<ServerName, string> | null,
+      isTrial = false,
+    } = {},
+  ) {
+    return this.server(server).settings.edit(
+      { changes, hashes: hashes ?? (await this.hashes()), isTrial },
+      'ann',
+    );
+  }
+
   /** Lets each server check its file and compare itself with the other one. */
   async tick(): Promise<void> {
     for (const { timers } of Object.values(this.#servers)) {
@@ -212,6 +234,11 @@ export class ApplyHarness {
         forwards[forward]?.user === `not-${name}`
           ? { kind: 'setUp', why: 'wrong password', todo: '' }
           : { kind: 'works', warnings: [] },
+      preview: async (before: Profile, next: Profile) => ({
+        effects: next.mqtt.qosMax === 0 && before.mqtt.qosMax > 0 ? [`the ${name} cuts off press-1`] : [],
+        warnings: [],
+        delays: [],
+      }),
       record: (what: string, by: string) => this.events.push(`${name} ${by} ${what}`),
       clock: {
         now: () => 0,

@@ -429,20 +429,6 @@ test('a part that fails does not keep the change from the others', async () => {
   expect(seen).toEqual([['orders']]);
 });
 
-test('a save through the API takes only its own keys into effect', async () => {
-  const pair = await ApplyHarness.start();
-  await pair.edit(
-    'primary',
-    'services: { x: { command: /bin/true } }\nmail: { host: 127.0.0.1, from: a@example.org }\n',
-  );
-  const { file, settings } = pair.server('primary');
-  await file.save((await file.read()).hash, [{ key: 'log.level', value: 'debug' }]);
-  await settings.activateSaved('ann');
-  const { log, services, mail } = pair.profile('primary');
-  expect([log.level, services, mail.host]).toEqual(['debug', {}, '']);
-  expect(pair.report('primary')?.edited).toEqual(['services.x', 'mail.host', 'mail.from']);
-});
-
 for (const editor of SERVERS)
   for (const victim of SERVERS)
     test(

@@ -5,7 +5,7 @@ import { describeClient, type ClientIdentity } from '../../access/index.ts';
 import type { Connection } from '../connection.ts';
 import { DeliveryQuota } from '../delivery-quota.ts';
 import type { DestinationOwner } from '../destinations.ts';
-import { Addressing } from './addressing.ts';
+import { Addressing, temporaryQueueOf } from './addressing.ts';
 import type { JmsContext } from './context.ts';
 import { overLimit, type Refusal } from './errors.ts';
 import type { Link, LinkView } from './link.ts';
@@ -109,6 +109,13 @@ export class JmsClient {
       if (destination?.kind === 'topic' && handle === null)
         yield { filter: destination.address, role: link.view().role };
     }
+  }
+
+  /** The addresses of its links, except for temporary destinations, which have permissions of their own. */
+  *namedUses(): Iterable<Readonly<{ address: string; use: Link['use'] }>> {
+    for (const { node, use } of this.#links.keys())
+      if (node.destination !== null && temporaryQueueOf(node.destination) === null)
+        yield { address: node.destination.address, use };
   }
 
   /** Number of messages that its consumers have not acknowledged. Visits every link. */

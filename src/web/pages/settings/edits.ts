@@ -27,8 +27,12 @@ export const profiles = signal<Profiles>({});
 export const loadErrors = signal<Readonly<Partial<Record<ServerName, string>>>>({});
 /** Steps that are left for the operator after saving. */
 export const leftToDo = signal<readonly string[]>([]);
-/** True from a save whose values are all in effect until the next edit. */
-export const isApplied = signal(false);
+/** What each server has made of the last save. `processes`: those that ran then, because it holds only for them. */
+export const lastSave = signal<Readonly<{ texts: readonly string[]; processes: string }> | null>(null);
+/** Changes when a server stops responding, or starts. */
+export const processes = computed(() =>
+  SERVERS.map((server) => latestPair.value?.[server]?.pid ?? '').join(' '),
+);
 /** By place and key. */
 const typed = signal<ReadonlyMap<string, SettingEdit>>(new Map());
 /** What is wrong with the typed values, by key. */
@@ -169,7 +173,7 @@ function valueToSave({ key, place: scope, value }: SettingEdit): string {
 }
 
 export function applyEdit(edit: SettingEdit): void {
-  isApplied.value = false;
+  lastSave.value = null;
   const next = new Map(typed.value);
   const isBack = serversIn(edit.place).every((server) => {
     const setting = settingAt(profiles.value, server, edit.key);

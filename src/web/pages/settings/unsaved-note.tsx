@@ -4,17 +4,20 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { useEffect } from 'preact/hooks';
 import { SERVERS } from '../../../base/index.ts';
 import { get } from '../../api.ts';
 import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { localDateText } from '../../format.ts';
+import { CHECKING, PreviewNote, previewOf, type Preview } from '../change-preview.tsx';
 import {
   discardEdits,
   edits,
   editIssues,
   editWarnings,
-  isApplied,
+  lastSave,
+  processes,
   isChecking,
   leftToDo,
   loadProfiles,
@@ -54,7 +57,9 @@ export function UnsavedNote(): JSX.Element {
         .map(({ text }) => `${text}.`);
       leftToDo.value = [...once, ...found.notes];
       discardEdits();
-      isApplied.value = found.isApplied === true;
+      // A server of the last release reports no outcomes.
+      const outcomes = 'outcomes' in found ? found.outcomes : [];
+      lastSave.value = { texts: outcomes.map(({ text }) => text), processes: processes.value };
       return null;
     }
     if (found.code !== 'LS_PROFILE_CHANGED') return found.why;
@@ -118,13 +123,27 @@ const valueText = (value: string): string => (value === '' ? 'empty' : value);
 
 type SaveDialogProps = Readonly<{ save: () => Promise<string | null>; close: () => void }>;
 
+/** Returns null until the servers have said what the edits would do now. */
+function usePreview(): Preview | null {
+  const preview = useSignal<Preview | null>(null);
+  useEffect(() => void previewOf(sendEdits(true)).then((found) => (preview.value = found)), [preview]);
+  return preview.value;
+}
+
 function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
+  const preview = usePreview();
   // Fixed when the dialog opens, and unchanged even while the values are being saved.
   const { value: reviewed } = useSignal(
     edits.value.map((edit) => ({ edit, was: savedValue(edit.key, edit.place) })),
   );
   return (
-    <Dialog title={`${title(reviewed.length)}?`} act={title(reviewed.length)} run={save} close={close}>
+    <Dialog
+      title={`${title(reviewed.length)}?`}
+      act={title(reviewed.length)}
+      why={preview === null ? CHECKING : null}
+      run={save}
+      close={close}
+    >
       {reviewed.map(({ edit, was }) => (
         <div key={`${edit.place} ${edit.key}`}>
           <code>{edit.key}</code>
@@ -136,11 +155,14 @@ function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
           </p>
         </div>
       ))}
-      {editWarnings.value.map(({ text }) => (
-        <p key={text} class="warning">
-          Warning: {text}.
-        </p>
-      ))}
+      {editWarnings.value
+        .filter(({ text }) => !preview?.warnings.some((one) => one.endsWith(text)))
+        .map(({ text }) => (
+          <p key={text} class="warning">
+            Warning: {text}.
+          </p>
+        ))}
+      <PreviewNote preview={preview} />
       <p>The profiles are in these files:</p>
       <ProfileFiles servers={SERVERS} />
     </Dialog>

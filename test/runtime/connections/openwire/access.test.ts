@@ -2,10 +2,9 @@
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../../src/core/access/index.ts';
 import { ACCESS_DEFAULTS } from '../../../../src/runtime/access/index.ts';
-import { refusedConsumers, unsubscribedSessions } from '../../../../src/server/doctor/refused-consumers.ts';
+import { refusedConsumers } from '../../../../src/server/doctor/refused-consumers.ts';
 import { ACK, DESTINATION } from '../../../../src/core/openwire/index.ts';
 import { AmqpPair } from '../../../support/memory/amqp-pair.ts';
-import { open, subscribe } from '../../../support/memory/broker-harness.ts';
 import { OpenWireClient } from '../../../support/memory/openwire-client.ts';
 import { access, guarded } from '../amqp/guarded-pair.ts';
 import { addSmallQueue, collecting } from '../jms/small-queue.ts';
@@ -120,29 +119,6 @@ test('the users whom a denied topic keeps from a queue are named', async () => {
   for (const one of [allow, DENY_SECRET])
     expect(named(one)).toMatch(/to them: user ann at the queue alarms \(from '?plant\/\+\/alarm'?\)$/);
   expect(named({ ...DENY_SECRET, filter: 'office/#' })).toBeNull();
-});
-
-test('the sessions that lose a subscription through a rule are named, before and after its removal', async () => {
-  const pair = await guarded();
-  await pair.commit(
-    rule('plant/#'),
-    ...['plant/secret/x', 'plant/open'].flatMap((filter, n) => [
-      open(`device-${n}`, { user: 'ann' }),
-      subscribe(`device-${n}`, filter),
-    ]),
-  );
-  const named = (one: Rule) => {
-    const work = unsubscribedSessions(
-      { broker: pair.server.broker, access: pair.server.access, profile: { access: ACCESS_DEFAULTS } },
-      one,
-    );
-    for (let step = work.next(); ; step = work.next()) if (step.done) return step.value;
-  };
-  expect(named(DENY_SECRET)).toBeNull();
-  await pair.commit(access({ type: 'addRule', rule: DENY_SECRET }));
-  expect(named(DENY_SECRET)).toMatch(/subscribe again: device-0$/);
-  await pair.run(1_000);
-  expect(named(DENY_SECRET)).toMatch(/subscribe again: device-0$/);
 });
 
 test('a missing right makes no dead letter, although the client gives up', async () => {

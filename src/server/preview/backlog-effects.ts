@@ -1,0 +1,154 @@
+/** Finds what new settings would do to existing queues, sessions and subscriptions. */
+import {
+  sourceQueueOf,
+  QUEUE_SETTING_KEYS,
+  queueSettingText,
+  countText,
+  countWithNoun,
+  exactDurationText,
+  type SlicedWork,
+} from '../../base/index.ts';
+import { NEVER_EXPIRES, type Backlog, type QueueBounds } from '../../core/broker/index.ts';
+import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { liveBoundsOf } from '../../runtime/connections/index.ts';
+import { profileQueues, dropWarning, overflowOf } from '../../runtime/queues/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
+import { Affected, quoted } from './affected.ts';
+
+export type BacklogEffectDeps = Pick<ServerCore, 'broker' | 'resolver' | 'connections'>;
+
+const NAMED_MAX = 50;
+
+/** Returns a warning for each queue that loses settings which a command has given it. */
+export function takenOverQueues({ broker, resolver: present }: BacklogEffectDeps, next: Profile): string[] {
+  const resolver = present.withProfile(next);
+  return profileQueues(next).flatMap((queue) => {
+    const found = broker.queues.get(queue.name);
+    if (found === null || found.origin === 'profile') return [];
+    const { values, sources } = resolver.explain(resolver.resolve({ ...queue, origin: 'profile' }));
+    const previous = resolver.explain(found).values;
+    const lost = QUEUE_SETTING_KEYS.filter(
+      (key) => previous[key] !== values[key] && sources[key] !== `queues.${queue.name}`,
+    ).map((key) => `${key}: ${queueSettingText(key, previous[key])}`);
+    return lost.length === 0
+      ? []
+      : [
+          `the profile takes over the queue ${JSON.stringify(queue.name)}, which loses ${lost.join('; ')}. To keep that, add it to the queue in the profile`,
+        ];
+  });
+}
+
+export function* backlogEffects(
+  deps: BacklogEffectDeps,
+  before: Profile,
+  next: Profile,
+): SlicedWork<string[]> {
+  return [
+    ...(yield* queueEffects(deps, next)),
+    ...(yield* sessionEffects(deps, next)),
+    ...(yield* expiryEffects(deps, before, next)),
+  ];
+}
+
+const fullText = (name: string, messages: number): string =>
+  `${quoted(name)} (${countWithNoun(messages, 'message')})`;
+
+const REFUSES = 'will be full, so that publishers are refused until there is space';
+
+export function* queueEffects(
+  { broker, resolver: present }: BacklogEffectDeps,
+  next: Profile,
+): SlicedWork<string[]> {
+  const resolver = present.withProfile(next);
+  const declared = new Map(
+    [
+      ...profileQueues(next).map((queue) => resolver.resolve({ ...queue, origin: 'profile' })),
+      ...forwardQueues(next.forwards),
+    ].map((queue) => [queue.name, queue]),
+  );
+  const drops: string[] = [];
+  const full = new Affected();
+  for (const found of broker.queues.all()) {
+    yield;
+    const { name, queue, settings } = found;
+    if (queue.length === 0) continue;
+    const isOfForward = sourceQueueOf(name).startsWith(forwardQueueName(''));
+    const wanted = declared.get(name) ?? (isOfForward ? found : resolver.resolve(found));
+    const drop = dropWarning(found, wanted);
+    if (drop !== null) drops.push(drop);
+    else if (overflowOf(queue, settings.bounds, wanted.settings.bounds) !== null)
+      full.add(fullText(name, queue.length));
+  }
+  const more = drops.splice(NAMED_MAX).length;
+  if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
+  return [...drops, ...full.texts('queue', REFUSES)];
+}
+
+function* sessionEffects(
+  { broker, connections }: BacklogEffectDeps,
+  { mqtt }: Profile,
+): SlicedWork<string[]> {
+  const bounds: QueueBounds = liveBoundsOf(mqtt);
+  const [dropping, full] = [new Affected(), new Affected()];
+  const visit = ({ name, messages, bounds: had }: Backlog): void => {
+    const overflow = overflowOf(messages, had, bounds);
+    if (overflow === null) return;
+    if (bounds.whenFull === 'refuse') return full.add(fullText(name, messages.length));
+    const share = `${overflow.isEstimate ? 'about ' : ''}${countText(overflow.count)} of ${countText(messages.length)}`;
+    dropping.add(`${quoted(name)} (${share})`, overflow.count);
+  };
+  for (const backlog of broker.backlogs()) {
+    if (backlog.declared === null) visit(backlog);
+    yield;
+  }
+  const slow = new Affected();
+  for (const { isDurable, name, messages, bounds: had } of connections.connectedSessions()) {
+    if (!isDurable && overflowOf(messages, had, bounds) !== null) slow.add(fullText(name, messages.length));
+    yield;
+  }
+  const noun = ['MQTT session or shared subscription', 'MQTT sessions or shared subscriptions'] as const;
+  return [
+    ...dropping.texts(noun, `will drop ${dropping.messages}, the oldest first, when the next one arrives`),
+    ...full.texts(noun, REFUSES),
+    ...slow.texts('subscriber', 'without a durable session will be at the new limit, and be disconnected'),
+  ];
+}
+
+/** Returns true if a time has become shorter. 0: never. */
+const isSooner = (seconds: number, before: number): boolean =>
+  seconds !== 0 && (before === 0 || seconds < before);
+
+function* expiryEffects(
+  { broker, connections }: BacklogEffectDeps,
+  before: Profile,
+  next: Profile,
+): SlicedWork<string[]> {
+  const now = connections.knownPairTime() ?? 0;
+  const [sessions, subscriptions] = [new Affected(), new Affected()];
+  const { sessionExpiryMax } = next.mqtt;
+  if (sessionExpiryMax < Math.min(before.mqtt.sessionExpiryMax, NEVER_EXPIRES))
+    for (const { clientId, detachedAt, expiresAt, queue } of broker.sessions()) {
+      if (detachedAt !== null && (expiresAt ?? Infinity) > now + sessionExpiryMax * 1000)
+        sessions.add(fullText(clientId, queue.length), queue.length);
+      yield;
+    }
+  const { deleteAfter } = next.durableSubscriptions;
+  if (isSooner(deleteAfter, before.durableSubscriptions.deleteAfter))
+    for (const { name, origin, terms, queue } of broker.queues.all()) {
+      if (origin === 'subscription' && broker.queues.readersOf(name).length === 0)
+        subscriptions.add(fullText(terms?.subscription?.name ?? name, queue.length), queue.length);
+      yield;
+    }
+  const timeText = (seconds: number): string => exactDurationText(seconds * 1000);
+  return [
+    ...sessions.texts(
+      'offline MQTT session',
+      `will be deleted with ${sessions.messages}, unless the client returns within ${timeText(sessionExpiryMax)}`,
+    ),
+    ...subscriptions.texts(
+      'durable subscription',
+      `will be deleted with ${subscriptions.messages}, once unused for ${timeText(deleteAfter)}`,
+    ),
+  ];
+}

@@ -1,0 +1,216 @@
+/** A preview names whom a change cuts off, and the change then does just that. Source: docs/operate/apply.md. */
+import { expect, test } from 'vitest';
+import type { Rule } from '../../../src/core/access/index.ts';
+import { loadProfile, type Profile } from '../../../src/profile/index.ts';
+import { UserRemoval } from '../../../src/server/clients/user-removal.ts';
+import { runPreview } from '../../../src/server/preview/bounded.ts';
+import {
+  previewAccess,
+  previewSettings,
+  type PlannedAccessChange,
+} from '../../../src/server/preview/index.ts';
+import { access, guarded, user } from '../../runtime/connections/amqp/guarded-pair.ts';
+import { AmqpPair } from '../../support/memory/amqp-pair.ts';
+import { open, publish, subscribe } from '../../support/memory/broker-harness.ts';
+import { OpenWireClient } from '../../support/memory/openwire-client.ts';
+
+const rule = (who: string, filter: string, more: Partial<Rule> = {}): Rule => ({
+  effect: 'allow',
+  who,
+  action: 'both',
+  filter,
+  clientId: null,
+  ...more,
+});
+const adding = (one: Rule) => ({ type: 'addRule', rule: one }) as const;
+const as = (name: string) => ({ userName: name, password: name, clientId: `${name}-app` });
+
+/** Lets simulated time pass, in which the work runs. */
+async function settled<T>(pair: AmqpPair, work: Promise<T>): Promise<T> {
+  await pair.run(100);
+  return work;
+}
+
+async function effectsOf(pair: AmqpPair, ...changes: PlannedAccessChange[]): Promise<readonly string[]> {
+  const { broker, connections, destinations, amqp, access: controller } = pair.server;
+  const { clock } = pair;
+  const options = { certificateNames: 'ignore', anonymousName: '' } as const;
+  const userRemoval = new UserRemoval({ broker, connections, destinations, options, clock });
+  const deps = { broker, connections, amqp, access: controller, userRemoval, clock };
+  const { effects, warnings } = await settled(pair, previewAccess(deps, changes, false));
+  expect(warnings).toEqual([]);
+  return effects;
+}
+
+const filtersOf = (pair: AmqpPair, clientId: string): string[] =>
+  Array.from(pair.server.broker.sessionOf(clientId)?.subscriptions.values() ?? [], ({ filter }) => filter);
+
+test('the first rule: connected and offline clients are named, and nothing changes until it is added', async () => {
+  const pair = await AmqpPair.start();
+  const [screen, sensor] = [
+    await pair.client('screen', false).connect(),
+    await pair.client('sensor').connect(),
+  ];
+  await screen.subscribe('plant/#');
+  expect(await sensor.hasAck(sensor.publish('1', 'plant/oven'), 1_000)).toBe(true);
+  await pair.commit(open('van'), subscribe('van', 'routes/#'), open('kept'), subscribe('kept', 'news/today'));
+  const worker = await OpenWireClient.connect(pair, { clientId: 'worker' });
+  expect(await worker.consume('orders')).toBe('ok');
+  const first = adding(rule('*', 'news/#'));
+  expect(await effectsOf(pair, first)).toEqual([
+    expect.stringContaining('the first rule'),
+    '1 connected client will no longer be allowed to publish as before: "sensor" ("plant/oven")',
+    '1 connected MQTT client will lose subscriptions, and be disconnected: "screen" ("plant/#")',
+    expect.stringMatching(/^1 offline MQTT session will lose .*: "van" \("routes\/#"\)$/),
+    '1 AMQP, OpenWire or STOMP client will lose producers or consumers: "worker" ("orders")',
+  ]);
+  // The later rules of a file come too late.
+  expect((await effectsOf(pair, first, adding(rule('*', 'routes/#')))).join()).toMatch(
+    /until the others.*"van"/,
+  );
+  await pair.run(1_000);
+  expect([pair.server.broker.access.ruleCount, filtersOf(pair, 'van')]).toEqual([0, ['routes/#']]);
+  await pair.commit(access(first));
+  await pair.run(1_000);
+  expect(filtersOf(pair, 'van')).not.toContain('routes/#');
+  expect(filtersOf(pair, 'kept')).toEqual(['news/today']);
+});
+
+test('a denial, a removed rule and a group concern only those who lose something', async () => {
+  const pair = await guarded();
+  const [own, ofGroup] = [rule('ann', 'a/#'), rule('staff', 'b/#', { isGroup: true })];
+  await pair.commit(
+    ...[own, ofGroup, rule('guests', 'a/#', { isGroup: true, effect: 'deny' })].map((one) =>
+      access(adding(one)),
+    ),
+    access({ type: 'joinGroup', name: 'bob', group: 'staff' }),
+    ...[
+      open('a1', { user: 'ann' }),
+      subscribe('a1', 'a/x'),
+      open('b1', { user: 'bob' }),
+      subscribe('b1', 'b/x'),
+    ],
+  );
+  const cases: [PlannedAccessChange, string[]][] = [
+    [adding(rule('ann', 'c/#')), []],
+    [adding(rule('*', 'a/y', { effect: 'deny' })), []],
+    [adding(rule('*', '+/x', { effect: 'deny' })), ['a1', 'b1']],
+    [{ type: 'removeRule', rule: own }, ['a1']],
+    [{ type: 'removeRule', rule: ofGroup }, ['b1']],
+    [{ type: 'leaveGroup', name: 'bob', group: 'staff' }, ['b1']],
+    [{ type: 'joinGroup', name: 'ann', group: 'guests' }, ['a1']],
+    // No earlier preview has left a trace.
+    [{ type: 'addUser', name: 'cem' }, []],
+  ];
+  for (const [change, named] of cases)
+    expect((await effectsOf(pair, change)).join().match(/[ab]1/g) ?? [], JSON.stringify(change)).toEqual(
+      named,
+    );
+  expect(pair.server.broker.access.aclOf({ user: 'ann', clientId: '' }).maySubscribe('a/x')).toBe(true);
+});
+
+test("a new password names the user's clients, and a removal also its sessions and their messages", async () => {
+  const pair = await guarded();
+  for (const name of ['ann', 'bob']) await OpenWireClient.connect(pair, as(name));
+  const vans = Array.from({ length: 12 }, (_, n) => `van-${n}`);
+  await pair.commit(...vans.flatMap((id) => [open(id, { user: 'ann' }), subscribe(id, 't')]));
+  await pair.commit(publish('t', '1'), publish('t', '2'));
+  const disconnected = '1 client will be disconnected: "ann-app" of user "ann"';
+  expect(await effectsOf(pair, { type: 'setPassword', name: 'ann' })).toEqual([disconnected]);
+  expect(await effectsOf(pair, { type: 'addUser', name: 'ann' })).toEqual([]);
+  expect(await effectsOf(pair, { type: 'removeUser', name: 'ann' })).toEqual([
+    disconnected,
+    expect.stringMatching(
+      /^12 MQTT sessions will be deleted with 24 messages: "van-0" \(2 messages\), .* and 2 more$/,
+    ),
+  ]);
+});
+
+test('the first user locks out the clients whose names were ignored', async () => {
+  const pair = await guarded({}, { anonymous: 'allow' });
+  await pair.commit(...['ann', 'bob'].map((name) => access({ type: 'removeUser', name })));
+  await OpenWireClient.connect(pair, as('admin'));
+  await pair.client('nameless').connect();
+  expect(await effectsOf(pair, { type: 'addUser', name: 'ann' })).toEqual([
+    '1 connected client will be refused at the next login: "admin-app"',
+  ]);
+  await pair.commit(user('ann'));
+  expect(await new OpenWireClient(pair).logIn(as('admin'))).toMatch(/SecurityException/);
+});
+
+const profileWith = (...sets: string[]): Promise<Profile> =>
+  loadProfile({
+    ...{ file: 'peer.yaml', server: 'primary', home: '/nowhere', purpose: 'look' },
+    sets: ['access.anonymous=allow', 'listeners.amqp.enabled=true', ...sets],
+    text: 'server: primary\npair: { name: a, secret: a-secret-of-the-tests-0123456789 }\npeer: { host: 127.0.0.1 }\nlock: { kind: witness, at: 127.0.0.1 }\nstore: { path: store }\n',
+  });
+
+test('settings: messages that are dropped or expire, publishers that are refused, and clients that are locked out', async () => {
+  const pair = await AmqpPair.start();
+  await pair.client('screen').connect();
+  await pair.commit(open('van'), subscribe('van', 't'), open('empty'));
+  await pair.commit(...Array.from({ length: 100 }, (_, n) => publish('t', String(n))));
+  await pair.commit({
+    type: 'closeSession',
+    clientId: 'van',
+    at: pair.server.connections.now(),
+    expirySeconds: null,
+  });
+  const previewOf = async (...sets: string[]) => {
+    const [before, next] = [await profileWith(), await profileWith(...sets)];
+    return settled(pair, previewSettings(pair.server, { clock: pair.clock, isCurrent: true }, before, next));
+  };
+  const cases: [string[], RegExp][] = [
+    [
+      ['mqtt.queueMessagesMax=10', 'mqtt.queueWhenFull=dropOldest'],
+      /^1 MQTT session .* will drop 91 messages.*: "van" \(91 of 100\)$/,
+    ],
+    [['mqtt.queueMessagesMax=100'], /publishers are refused .*: "van" \(100 messages\)$/],
+    [
+      ['mqtt.sessionExpiryMax=1 h'],
+      /^1 offline MQTT session will be deleted with 100 messages, unless .* 1 h: "van"/,
+    ],
+    [
+      ['access.anonymous=deny'],
+      /^after the restart, 1 connected client will be refused at the next login: "screen"$/,
+    ],
+    [
+      ['access.withoutRules=deny'],
+      /^after the restart, 1 offline MQTT session will lose subscriptions.*"van"/,
+    ],
+    [
+      ['listeners.mqtt.port=1999'],
+      /^after the restart, 1 connected client will no longer reach listeners.mqtt .* 1883: "screen"$/,
+    ],
+  ];
+  for (const [sets, effect] of cases)
+    expect(await previewOf(...sets)).toMatchObject({
+      effects: [expect.stringMatching(effect)],
+      warnings: [],
+    });
+  expect(await previewOf('mqtt.queueMessagesMax=101')).toEqual({ effects: [], warnings: [], delays: [] });
+  expect((await previewOf('mqtt.packetSizeMax=8 MiB')).delays).toEqual([
+    '1 MQTT client will keep the old mqtt.packetSizeMax until the next connection: "screen"',
+  ]);
+});
+
+test('a preview that fails or does not end becomes a warning', async () => {
+  const pair = await AmqpPair.start();
+  function* failing(): Generator<number, string> {
+    yield 1;
+    throw new Error('a bug');
+  }
+  expect(await runPreview(pair.clock, failing(), (warning) => warning)).toMatch(/failed \(a bug\)/);
+  const timers: (() => void)[] = [];
+  const frozen = {
+    now: () => 0,
+    soon: () => undefined,
+    after: (_: number, run: () => void) => (timers.push(run), () => undefined),
+  };
+  function* endless(): Generator<number, string> {
+    for (;;) yield 1_000;
+  }
+  const late = runPreview(frozen as never, endless(), (warning) => warning);
+  for (const run of timers) run();
+  expect(await late).toMatch(/took more than 5 s/);
+});
