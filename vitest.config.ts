@@ -42,7 +42,7 @@ const ISOLATED = [
   'test/web/*.test.ts',
   'test/io/{ldap/host-addresses,net/many-certificates,platform/contract,side-process/side-process,store/free-list}.test.ts',
   'test/cli/{commands,decide-auto,queue-texts}.test.ts',
-  'test/server/{operators/access-batch,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
+  'test/server/{operators/access-batch,queues/history-file,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
 
 /** The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine. */

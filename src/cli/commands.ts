@@ -20,6 +20,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     problems: async () => (await import('./status/problems.ts')).addProblemsCommand,
     web: async () => (await import('./status/web.ts')).addWebCommand,
     log: async () => (await import('./status/log.ts')).addLogCommand,
+    rates: async () => (await import('./status/rates.ts')).addRatesCommand,
     apply: async () => (await import('./lifecycle/apply.ts')).addApplyCommand,
     switchover: async () => (await import('./lifecycle/switchover.ts')).addSwitchoverCommand,
     doctor: async () => (await import('./doctor/doctor.ts')).addDoctorCommand,

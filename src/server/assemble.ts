@@ -68,6 +68,7 @@ import { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import { Trends } from './monitoring/trends.ts';
 import { briefStatusOf } from './api/status.ts';
 import { WorstQueues } from './monitoring/worst-queues.ts';
+import { HistoryFile } from './queues/history-file.ts';
 import { HistoryReplication } from './queues/history-replication.ts';
 import { QueueMeter } from './queues/queue-meter.ts';
 import { queueNamed, monitoredSubscriptions } from './queues/shared-subscriptions.ts';
@@ -167,6 +168,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     },
   );
   const queueMeter = new QueueMeter({ broker, connections, guard, clock });
+  const historyFile = new HistoryFile({
+    history: queueMeter.history,
+    directory: profile.store.path,
+    clock,
+    log,
+  });
+  closeLater(() => withTimeout(clock, CLOSE_MS_MAX, historyFile.close()).then(() => undefined));
   const historyReplication = new HistoryReplication({
     ...{ rpc, clock },
     history: queueMeter.history,

@@ -3,6 +3,8 @@ import { CodedError, type ServerName, type StateName } from '../base/index.ts';
 import { unknownQueueText } from '../core/verdict/index.ts';
 
 export const resourceErrors = {
+  LS_RATES_FILE: (file: string, why: string) =>
+    `some rates of the last day may be missing after a restart, because ${file} is not usable (${why}). Messages are not affected, and the server writes the file again. Check the disk of store.path`,
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
     `the limit for open files (ulimit -n) allows only ${clients} clients, but mqtt.connectionsMax is ${wanted}. The server will refuse further clients. Raise the limit, or lower mqtt.connectionsMax`,
 } as const;

@@ -1,16 +1,17 @@
 /** Client traffic in the last ten minutes, for the Now page. */
+import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { SERVERS, type ServerName } from '../base/index.ts';
 import type { ResponseTo } from './responses.ts';
 import { get, NoResponseError } from './api.ts';
-import { NumberTiles, Card } from './components/index.ts';
+import { Chart, NumberTiles, Card } from './components/index.ts';
 import { activeIn } from './active.ts';
 import { activeServer, latestPair } from './state.ts';
 import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
 import { countText } from './format.ts';
 
 type Trend = ResponseTo<'GET /trends'>['trends'][number];
-const SHOWN_MS = 600_000;
+const [EVERY_MS, SHOWN_MS] = [10_000, 600_000] as const;
 const NUMBERS = {
   received: 'received per second',
   delivered: 'delivered per second',
@@ -22,14 +23,27 @@ export function TrafficCard(): JSX.Element {
   const { data, isStale } = usePolling(activeServer.value ?? '', trendsOfBoth, SLOW_POLL_MS);
   const trends = data ?? [];
   const last = trends.at(-1);
-  const start = (last?.at ?? 0) - SHOWN_MS;
+  const pointer = useSignal<number | null>(null);
+  // A trend has the time of its end.
+  const points = trends.map((trend) => ({ ...trend, at: trend.at - EVERY_MS }));
+  const timeline = { points, everyMs: EVERY_MS, spanMs: SHOWN_MS, end: last?.at ?? Date.now(), offsetMs: 0 };
   return (
-    <Card title="Messages and clients" aside="last 10 minutes" isStale={isStale}>
+    <Card
+      title="Messages and clients"
+      aside={
+        <>
+          last 10 minutes, <a href="#history">last day</a>
+        </>
+      }
+      isStale={isStale}
+    >
       <NumberTiles
         rows={(['received', 'delivered', 'queued', 'clients'] as const).map((key) => ({
           name: NUMBERS[key],
           value: valueText(key, last),
-          line: trends.map((trend) => ({ at: (trend.at - start) / SHOWN_MS, value: trend[key] })),
+          chart: (
+            <Chart title={NUMBERS[key]} lines={[[key, NUMBERS[key]]]} {...{ timeline, pointer }} isSmall />
+          ),
         }))}
       />
     </Card>

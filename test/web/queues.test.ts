@@ -13,7 +13,7 @@ const { itemAddress, openItem } = await import('../../src/web/item-link.tsx');
 const { ForwardsPage } = await import('../../src/web/pages/forwards.tsx');
 const { QueuesPage } = await import('../../src/web/pages/queues.tsx');
 const { skipAmount } = await import('../../src/web/pages/forwards/forward-commands.tsx');
-const { pathOf } = await import('../../src/web/pages/queues/history-card.tsx');
+const { pathOf } = await import('../../src/web/components/chart.tsx');
 const { changesIn, fieldsOf } = await import('../../src/web/pages/queues/queue-form.tsx');
 
 function shown(
@@ -60,7 +60,7 @@ test('a chart shows a single interval, and leaves a gap where nothing was measur
     [20, 2],
     [90, 0],
   ].map(([at = 0, messages = 0]) => ({ at, messages, received: 0, acknowledged: 0, redelivered: 0 }));
-  const history = { isServing: true, pairTime: 95, receivedAt: 0, everyMs: 10, spanMs: 100, points };
+  const history = { end: 100, offsetMs: 0, everyMs: 10, spanMs: 100, points };
   expect(pathOf(history, 'messages', 4)).toBe('M100 0H200V500H300M900 1000H1000');
 });
 

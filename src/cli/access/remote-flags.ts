@@ -45,7 +45,7 @@ function collectFingerprints(typed: string, before: readonly string[] = []): str
 
 /** Commands that need nothing but the admin API, with all their subcommands. */
 const API_COMMANDS = [
-  ...['status', 'problems', 'web', 'log', 'report', 'doctor', 'wait', 'backup', 'store'],
+  ...['status', 'problems', 'web', 'log', 'rates', 'report', 'doctor', 'wait', 'backup', 'store'],
   ...[
     'queue',
     'transaction',

@@ -6,6 +6,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   problems: '--nagios',
   web: '--on secondary',
   log: '--since 24h',
+  rates: 'orders --last hour',
   apply: '--dry-run',
   switchover: '--to secondary --why "kernel update"',
   doctor: '--all',

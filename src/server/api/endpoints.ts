@@ -44,6 +44,7 @@ import {
   whoamiEndpoint,
   problemsEndpoint,
 } from './pair.ts';
+import { pairHistoryEndpoint } from './pair-history.ts';
 import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { publishEndpoint } from './publish.ts';
 import { retainedDeletionEndpoint, retainedEndpoint } from './retained.ts';
@@ -90,6 +91,7 @@ export const endpoints = {
   'GET /events': eventsEndpoint,
   'GET /history': historyEndpoint,
   'GET /trends': trendsEndpoint,
+  'GET /pair-history': pairHistoryEndpoint,
   'GET /clients': clientsEndpoint,
   'GET /user-traffic': userTrafficEndpoint,
   'GET /client-waits': clientWaitsEndpoint,

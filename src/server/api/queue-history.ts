@@ -11,7 +11,8 @@ import { seesQueue } from './visibility.ts';
 export const queueHistoryEndpoint = endpoint({
   role: 'look',
   uses: () => [],
-  meaning: 'Returns the depth and the rates of a queue in the last hour or day, also from before a takeover.',
+  meaning:
+    'Returns the depth and the rates of a queue in the last hour or day, also from before a takeover or a restart.',
   query: { name: 'name of the queue', range: '`hour` (the default) or `day`' },
   responseSchema: z.object({
     isServing: z.boolean(),

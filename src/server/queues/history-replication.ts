@@ -1,11 +1,11 @@
 /**
- * Keeps a copy of the queues' history on the standby, so that charts go on after a takeover. It bypasses the journal, and
- * costs no disk space. After each connection, both servers fetch all that the other has. Then the standby fetches the changes.
+ * Keeps a copy of the queues' history on the standby, so that charts go on after a takeover. It bypasses the journal.
+ * After each connection, both servers fetch all that the other has. Then the standby fetches the changes.
  */
 import * as z from 'zod';
 import { turnsOf, type Cancel, type Clock, type SlicedWork } from '../../base/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
-import type { QueueHistory, SeriesCopy } from './queue-history.ts';
+import { seriesCopySchema, type QueueHistory, type SeriesCopy } from './queue-history.ts';
 
 const SUBJECT = 'queue-history';
 const FETCH_MS = 5_000;
@@ -22,9 +22,9 @@ const requestSchema = z.object({ since: z.number().nullable() });
 const pageSchema = z.object({
   at: z.number(),
   hasMore: z.boolean(),
-  copies: z.array(z.tuple([z.string(), z.number(), z.array(z.array(z.number()))])),
+  copies: z.array(seriesCopySchema),
 });
-type Page = Readonly<{ at: number; hasMore: boolean; copies: readonly SeriesCopy[] }>;
+type Page = z.infer<typeof pageSchema>;
 
 export type HistoryReplicationDeps = Readonly<{
   history: QueueHistory;

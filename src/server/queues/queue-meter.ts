@@ -1,10 +1,11 @@
-/** Samples the counters of all queues on the active server, for their rates and their history. */
+/** Samples the counters of the pair and of all queues on the active server, for their rates and their history. */
 import type { SlicedWork } from '../../base/index.ts';
 import { deadLetterQueueOf, isDeadLetterQueue, type Broker, type Queue } from '../../core/broker/index.ts';
+import type { Connections, ConnectionsStats } from '../../runtime/connections/index.ts';
 import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import type { QueueFlow } from '../../reports/index.ts';
 import { flowOf, NO_COUNTS, sampleOf, type FlowConnections, type QueueSample } from './queue-flow.ts';
-import { QueueHistory } from './queue-history.ts';
+import { QueueHistory, type PairCounts } from './queue-history.ts';
 
 const SAMPLE_MS = 5_000;
 /** Rates are those of this many samples. */
@@ -13,7 +14,7 @@ const SAMPLES_MAX = 6;
 export type QueueMeterDeps = MonitorDeps &
   Readonly<{
     broker: Pick<Broker, 'durableQueues' | 'queues' | 'space'>;
-    connections: FlowConnections;
+    connections: FlowConnections & Pick<Connections, 'stats'>;
   }>;
 
 export class QueueMeter extends Monitor {
@@ -23,6 +24,7 @@ export class QueueMeter extends Monitor {
   #samples = new WeakMap<Queue, QueueSample[]>();
   /** When the last complete round of samples began. */
   #sampledAt = 0;
+  #pairCounts: PairCounts = { received: 0, delivered: 0, bytesIn: 0, bytesOut: 0 };
 
   constructor(deps: QueueMeterDeps) {
     super(deps, 'rates of queues', SAMPLE_MS);
@@ -37,6 +39,7 @@ export class QueueMeter extends Monitor {
   protected reset(): void {
     this.#samples = new WeakMap();
     this.#sampledAt = this.now();
+    this.#pairCounts = pairCountsOf(this.#deps.connections.stats());
   }
 
   /** Returns null if this server is not active. */
@@ -61,6 +64,7 @@ export class QueueMeter extends Monitor {
     const { queues } = broker;
     const at = this.now();
     const names = new Set<string>();
+    this.#samplePair(at);
     for (const queue of broker.durableQueues()) {
       const { name } = queue;
       const isPartOfOther =
@@ -78,6 +82,23 @@ export class QueueMeter extends Monitor {
     return SAMPLE_MS;
   }
 
+  #samplePair(at: number): void {
+    const stats = this.#deps.connections.stats();
+    const [before, counts] = [this.#pairCounts, pairCountsOf(stats)];
+    this.#pairCounts = counts;
+    this.history.addPair(
+      at,
+      at - this.#sampledAt,
+      { queued: stats.queuedMessages, clients: stats.clients },
+      {
+        received: counts.received - before.received,
+        delivered: counts.delivered - before.delivered,
+        bytesIn: counts.bytesIn - before.bytesIn,
+        bytesOut: counts.bytesOut - before.bytesOut,
+      },
+    );
+  }
+
   #sample(queue: Queue, name: string, at: number): void {
     const sample = sampleOf(queue, this.now());
     if (sample.messages + sample.received + sample.acknowledged === 0 && !this.#samples.has(queue)) return;
@@ -93,3 +114,8 @@ export class QueueMeter extends Monitor {
     this.#samples.set(queue, samples);
   }
 }
+
+const pairCountsOf = ({ messagesIn, messagesOut, bytesIn, bytesOut }: ConnectionsStats): PairCounts => ({
+  ...{ received: messagesIn, delivered: messagesOut },
+  ...{ bytesIn, bytesOut },
+});

@@ -2,6 +2,7 @@
 export { Button, Checkbox, Dialog, TextArea, TextField, SearchField, Select } from './controls.tsx';
 export { TimelineChart, TimelineLegend, periodOf } from './timeline.tsx';
 export { filterList, MessageDetails, MessagePreview } from './message.tsx';
+export { Chart, type Timeline } from './chart.tsx';
 export { NumberTiles } from './numbers.tsx';
 export { CommandButton } from './command-button.tsx';
 export {

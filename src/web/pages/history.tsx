@@ -1,4 +1,4 @@
-/** The History page: how long the pair was protected in the last day, and what happened. */
+/** The History page: how long the pair was protected in the last day, its traffic, and what happened. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
@@ -16,6 +16,7 @@ import {
 import { EventList } from '../event-list.tsx';
 import { HISTORY_MS, historyKey } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
+import { PairRatesCard } from './rates-cards.tsx';
 import { countText, localDateText, shortSpanText } from '../format.ts';
 
 type HistoryResponse = ResponseTo<'GET /history'>;
@@ -44,6 +45,7 @@ export function HistoryPage(): JSX.Element {
           <TimelineLegend />
         </Card>
       )}
+      <PairRatesCard />
       <Card
         title="Events"
         isStale={isStale}

@@ -30,7 +30,7 @@ const TABLE: Row[] = [
   ...each(
     'GET',
     LOOK,
-    `/status /pair /problems /watch /metrics /events /history /trends
+    `/status /pair /problems /watch /metrics /events /history /trends /pair-history
     /clients /user-traffic /client-waits /queues /access /services /forwards /triggers
     /repositories /store /salvage /operators /profile /certificate /transactions`,
   ),

@@ -36,7 +36,7 @@ test('an interval has the highest depth and the mean rates; an outage is a gap, 
 
 test('the number of queues is limited, and deleted ones make space', () => {
   const history = new QueueHistory();
-  measure(history, 0, 1, [...Array.from({ length: HISTORY_QUEUES_MAX + 1 }, (_, n) => `${n}`), 'q']);
+  measure(history, 0, 1, [...Array.from({ length: HISTORY_QUEUES_MAX + 3 }, (_, n) => `${n}`), 'q']);
   expect(history.pointsOf('q', 'hour', 0)).toEqual([]);
   runToCompletion(history.prune(0, (name) => name === 'q'));
   measure(history, 0, 4);

@@ -18,7 +18,7 @@ import {
 } from '../messages/index.ts';
 import { AlertButton } from './alert-button.tsx';
 import { ClientCards, type QueueAnswer } from './client-cards.tsx';
-import { HistoryCard } from './history-card.tsx';
+import { QueueRatesCard } from '../rates-cards.tsx';
 import { DeleteButton, PauseButton, PurgeButton } from './queue-commands.tsx';
 import { ChangeButton } from './queue-form.tsx';
 import { QueueNumbers, QueueNote } from './queue-numbers.tsx';
@@ -116,7 +116,7 @@ function ExistingQueue({
         <MessagesCard title="Messages" browsing={messages} tools={tools} count={queue.messages} />
       )}
       <QueueNumbers queue={queue} />
-      <HistoryCard name={name} />
+      <QueueRatesCard name={name} />
       <ClientCards answer={answer} isStale={isStale} changed={refresh} />
       {isMqttShared ? null : (
         <>
