@@ -33,6 +33,7 @@ import { PROBLEM_AREAS } from '../src/base/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
+import { statesPicture } from './states-picture.ts';
 import { conformancePage } from './conformance-page.ts';
 
 /** Returns every generated file with its current content. */
@@ -57,7 +58,9 @@ export function generatedFiles(root: string): Map<string, string> {
   fill('docs/operate/apply.md', { live: liveList, editable: editableList });
   fill('docs/operate/upgrade.md', { tasks: upgradeTasks });
   fill('docs/operate/monitoring.md', { drops: dropTables });
-  fill('docs/internals/states.md', { states: statesDiagram });
+  fill('docs/internals/states.md', { states: statesTable });
+  if (made.has(join(root, 'docs/internals/states.md')))
+    made.set(join(root, 'docs/pictures/states.svg'), statesPicture(stateArrows()));
   fill('docs/reference/activemq-differences.md', {
     refused: () => differencesTable('refused', 'in ActiveMQ'),
     silent: () => differencesTable('silent', 'with Lockstep'),
@@ -190,8 +193,8 @@ function wordsOf(arrow: string): string {
   return words;
 }
 
-/** Returns a Mermaid diagram, and a table with all conditions of each arrow. */
-function statesDiagram(): string {
+/** Returns each arrow with all its conditions. */
+function stateArrows() {
   const rows = transitionTable().filter(({ to }) => to !== 'STOPPED');
   // A set also visits what is added meanwhile, so the states are in the order in which a server can reach them.
   const states = new Set(['STOPPED']);
@@ -206,19 +209,22 @@ function statesDiagram(): string {
       const arrow = `${state} --> ${to}`;
       arrows.set(arrow, [...(arrows.get(arrow) ?? []), when]);
     }
-  return [
-    '```mermaid',
-    'stateDiagram-v2',
-    ...[...arrows.keys()].map((arrow) => `    ${arrow.replace('STOPPED', '[*]')}: ${wordsOf(arrow)}`),
-    '```',
+  return [...arrows].map(([arrow, whens]) => {
+    const [from = '', to = ''] = arrow.split(' --> ');
+    return { from, to, words: wordsOf(arrow), whens };
+  });
+}
+
+const statesTable = (): string =>
+  [
+    '![The six states, with an arrow for each row of the table below](../pictures/states.svg)',
     '',
     '| from | to | arrow | when (each line is enough) |',
     '|---|---|---|---|',
-    ...[...arrows].map(
-      ([arrow, whens]) => `| ${arrow.replace('-->', '|')} | ${wordsOf(arrow)} | ${whens.join('<br>')} |`,
+    ...stateArrows().map(
+      ({ from, to, words, whens }) => `| ${from} | ${to} | ${words} | ${whens.join('<br>')} |`,
     ),
   ].join('\n');
-}
 
 if (process.argv[1] === import.meta.filename) {
   const stale = [...generatedFiles(projectDirectory)].filter(([file, text]) => contentOf(file) !== text);

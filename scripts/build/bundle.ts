@@ -65,6 +65,8 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     build({ ...program, entryPoints: [...processes, 'src/profile/install-paths.ts'] }),
     // The pages other than Now are a file of their own.
     build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022', splitting: true }),
+    // The page loads this from either server.
+    build({ ...web, entryPoints: ['src/web/pages/manual-view.ts'], target: 'es2022' }),
     build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node20' }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);

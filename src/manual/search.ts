@@ -2,6 +2,7 @@
 import MiniSearch from 'minisearch';
 import type { Manual } from './manual.ts';
 import { plainText } from './page.ts';
+import { FILLERS, isSymptomWord, placesForSymptom, wordsOf } from './symptoms.ts';
 
 /** `name`: what `lockstep help` takes to show it. */
 type Hit = Readonly<{ name: string; title: string; excerpt: string }>;
@@ -11,14 +12,13 @@ type Item = Readonly<{ name: string; title: string; text: string; weight: number
 const EXCERPT_LENGTH = 150;
 /** Long tables and the pages for contributors would hide the guides. */
 const MINOR_PAGES = /^(internals\/(?!guarantees)|reference\/(api|conformance)$|changelog$|readme$)/;
-/** Words of a question that say nothing about its subject. */
-const FILLERS = new Set('a an are can do does how i is my of the to what why'.split(' '));
+const SYMPTOMS_MAX = 3;
 
 export class ManualSearch {
   readonly #items: readonly Item[];
   readonly #index = new MiniSearch<Item & { id: number }>({
     fields: ['title', 'text'],
-    tokenize: (text) => text.split(/[^\p{L}\p{N}]+/u),
+    tokenize: wordsOf,
     processTerm: (term) => (FILLERS.has(term.toLowerCase()) ? null : term.toLowerCase()),
   });
 
@@ -27,7 +27,10 @@ export class ManualSearch {
     this.#index.addAll(this.#items.map((item, id) => ({ id, ...item })));
   }
 
-  /** Returns the best places that have all words. Only if there are none, it allows typing errors. */
+  /**
+   * Returns the sections for the fault that the words describe, and then the best places that have all words. Only if there
+   * are none, it allows typing errors, and then missing words.
+   */
   find(query: string, countMax: number): Hit[] {
     const options = {
       combineWith: 'AND',
@@ -36,15 +39,36 @@ export class ManualSearch {
       boostDocument: (id: number) => this.#items[id]?.weight ?? 1,
     } as const;
     const exact = this.#index.search(query, options);
-    const results = exact.length > 0 ? exact : this.#index.search(query, { ...options, fuzzy: 0.25 });
-    return results.slice(0, countMax).flatMap(({ id, terms }) => {
+    const near = exact.length > 0 ? exact : this.#index.search(query, { ...options, fuzzy: 0.25 });
+    const results = near.length > 0 ? near : this.#index.search(query, { ...options, combineWith: 'OR' });
+    const places = placesForSymptom(exact.length > 0 ? query : this.#corrected(query));
+    const first = places
+      .slice(0, SYMPTOMS_MAX)
+      .flatMap((place) => this.#items.filter(({ name }) => name === place));
+    const others = results.slice(0, countMax).flatMap(({ id, terms }) => {
       const item = this.#items[Number(id)];
-      return item === undefined
-        ? []
-        : { name: item.name, title: item.title, excerpt: excerptOf(item.text, terms) };
+      return item === undefined || first.includes(item) ? [] : hitOf(item, terms);
     });
+    return [...first.map((item) => hitOf(item, [])), ...others].slice(0, countMax);
+  }
+
+  /** Replaces each word that the manual does not have with a similar one that it has. */
+  #corrected(query: string): string {
+    const similar = (word: string): string | undefined =>
+      this.#index.search(word, { fuzzy: 0.3 })[0]?.terms[0];
+    return wordsOf(query)
+      .map((word) =>
+        isSymptomWord(word) || this.#index.search(word).length > 0 ? word : (similar(word) ?? word),
+      )
+      .join(' ');
   }
 }
+
+const hitOf = ({ name, title, text }: Item, terms: readonly string[]): Hit => ({
+  name,
+  title,
+  excerpt: excerptOf(text, terms),
+});
 
 function itemsOf(manual: Manual): Item[] {
   const entries = manual.entries();

@@ -35,7 +35,7 @@ import { MetadataUpdates } from './metadata-updates.ts';
 import { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { DirectoryOperators } from './operators/directory-operators.ts';
-import { EndedSessions } from './operators/ended-sessions.ts';
+import { EndedSessions, openEndedSessionsFile } from './operators/ended-sessions.ts';
 import { OperatorAccounts } from './operators/operator-accounts.ts';
 import { openTrustedAddresses } from './operators/trusted-addresses.ts';
 import { latestEvents, withCopies } from './api/events.ts';
@@ -285,6 +285,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => directory.close());
   const endedSessions = new EndedSessions({
     ...common,
+    file: openEndedSessionsFile(profile.store.path),
+    time,
     isActive: () => pair.takesClients && !connections.isDraining,
   });
   closeLater(() => endedSessions.close());
@@ -309,6 +311,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     metadata,
     operators,
     directoryOperators,
+    endedSessions,
     time,
   });
   const other = peerAdminClient(running);

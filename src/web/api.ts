@@ -56,9 +56,14 @@ async function request(method: string, path: string, query: Query, body: unknown
 }
 
 /** `at`: a server's address. Rejects with `ApiError` if it refuses, and with `NoResponseError` if it does not answer. */
-export async function apiFetch(at: string, path: string, options: RequestInit): Promise<Response> {
+export async function apiFetch(
+  at: string,
+  path: string,
+  options: RequestInit,
+  token = sessionToken.value,
+): Promise<Response> {
   const headers = {
-    ...(sessionToken.value === null ? {} : { authorization: `Bearer ${sessionToken.value}` }),
+    ...(token === null ? {} : { authorization: `Bearer ${token}` }),
     ...(options.body === undefined ? {} : { 'content-type': 'application/json' }),
   };
   // The servers ignore cookies, but a proxy in front of them may need its own.

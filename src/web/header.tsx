@@ -5,7 +5,9 @@ import { activeIn, isVerdictInDoubt } from './active.ts';
 import { initialPairName } from './initial-verdict.tsx';
 import { WEB_PAGES } from './menu.ts';
 import { VerdictBadge } from './components/index.ts';
-import { currentUser, endWebSession } from './session.ts';
+import { signOut } from './login.tsx';
+import { OtherServerLink } from './other-server.tsx';
+import { currentUser } from './session.ts';
 import { isStale, route, latestPair } from './state.ts';
 
 const COLOURS = 'lockstep colours';
@@ -81,7 +83,10 @@ function UserMenu(): JSX.Element {
             </label>
           ))}
         </fieldset>
-        <button type="button" onClick={endWebSession}>
+        <p class="choice">
+          <OtherServerLink>Open on the other server</OtherServerLink>
+        </p>
+        <button type="button" onClick={() => void signOut()}>
           Sign out
         </button>
       </div>

@@ -11,6 +11,9 @@ export const itemAddress = (page: PageName, name: string): string => `#${page}/$
 /** Comes before the ID in the address of an AMQP client, because an MQTT client may have the same one. */
 export const AMQP = '/amqp/';
 
+/** The route of the list with the busiest clients first. No encoded client ID starts with a slash. */
+export const BUSIEST_CLIENTS = 'clients//busiest';
+
 export const clientAddress = ({
   clientId,
   protocol,

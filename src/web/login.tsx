@@ -1,10 +1,11 @@
-/** The login, with a password, a token, or the link that `lockstep web` prints. */
+/** Signs in with a password, a token or the link that `lockstep web` prints, and signs out. */
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { ApiError, apiFetch } from './api.ts';
 import { TextField, Card } from './components/index.ts';
 import { ownAddress } from './own-address.ts';
-import { sessionToken, startWebSession, type CurrentUser } from './session.ts';
+import { otherAddress } from './state.ts';
+import { endWebSession, sessionToken, startWebSession, type CurrentUser } from './session.ts';
 import { withInstanceHint } from './instance-hint.ts';
 
 type Credentials = Readonly<{ name: string; password: string } | { token: string } | { link: string }>;
@@ -30,12 +31,36 @@ const why = signal('');
 
 /** Signs in with the link in the address, even if it was opened in a tab that shows the page already. */
 export async function logInByLink(): Promise<void> {
-  const [, link] = /^#in=(.+)$/.exec(location.hash) ?? [];
+  const [, link, page = 'now'] = /^#in=([^/]+)(?:\/(.+))?$/.exec(location.hash) ?? [];
   if (link === undefined) return;
   // The code works once, so it must not stay in the history of the browser.
-  history.replaceState(null, '', '#now');
+  history.replaceState(null, '', `#${page}`);
   const refused = await logIn({ link });
   if (sessionToken.value === null) why.value = refused ?? '';
+}
+
+const SIGN_OUT_MS = { timeout: 5_000, pause: 2_000 } as const;
+const NOT_ENDED =
+  'You are signed out here, but no server has confirmed it yet. Leave this tab open, and it keeps trying. Otherwise the session ends 12 hours after you signed in.';
+
+/** Tells both servers, because they may not reach each other. An operator's token is no session, and stays valid. */
+export async function signOut(): Promise<void> {
+  const token = sessionToken.value;
+  const addresses = [...new Set([ownAddress, otherAddress.value ?? ownAddress])];
+  why.value = '';
+  endWebSession();
+  const tell = (at: string): Promise<Response> =>
+    apiFetch(
+      at,
+      '/sign-out',
+      { method: 'POST', keepalive: true, signal: AbortSignal.timeout(SIGN_OUT_MS.timeout) },
+      token,
+    );
+  while ((await Promise.any(addresses.map(tell)).catch(() => null)) === null) {
+    why.value = NOT_ENDED;
+    await new Promise((resolve) => setTimeout(resolve, SIGN_OUT_MS.pause));
+  }
+  if (why.value === NOT_ENDED) why.value = '';
 }
 
 export function LoginForm(): JSX.Element {

@@ -5,6 +5,7 @@ import { InitialVerdict } from './initial-verdict.tsx';
 import { Header, setColours } from './header.tsx';
 import './styles.css';
 import { OpenPage } from './open-page.tsx';
+import { OtherServerNote } from './other-server.tsx';
 import { logInByLink, LoginForm } from './login.tsx';
 import { sessionToken } from './session.ts';
 import { followPairFeed } from './pair-feed.ts';
@@ -16,7 +17,10 @@ function WebConsole(): JSX.Element {
       <Header />
       <main>
         {sessionToken.value !== null ? (
-          <OpenPage />
+          <>
+            <OpenPage />
+            <OtherServerNote />
+          </>
         ) : (
           <>
             <InitialVerdict />

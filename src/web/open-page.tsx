@@ -1,5 +1,5 @@
 /**
- * The page that the address names. The code of the pages other than Now is loaded as soon as Now is complete: it
+ * The page that the address names. The manual and the code of the pages other than Now are loaded as soon as Now is complete: it
  * would delay Now, and later the server that has it may have failed.
  */
 import { signal } from '@preact/signals';
@@ -7,9 +7,11 @@ import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { WEB_PAGES } from './menu.ts';
 import type { OTHER_PAGES } from './pages/index.ts';
+import { OtherServerLink } from './other-server.tsx';
+import { loadManual, ManualPage } from './pages/manual.tsx';
 import { NowPage } from './pages/now.tsx';
 import { currentUser } from './session.ts';
-import { latestPair, route } from './state.ts';
+import { route, serverAddress } from './state.ts';
 import { isFirstPageComplete } from './use-polling.ts';
 
 const otherPages = signal<typeof OTHER_PAGES | 'loading' | 'failed'>('loading');
@@ -29,7 +31,12 @@ export function OpenPage(): JSX.Element {
   useEffect(() => {
     if (areOthersWanted) loadOtherPages();
   }, [areOthersWanted, name]);
+  const address = serverAddress.value;
+  useEffect(() => {
+    if (areOthersWanted) loadManual(address);
+  }, [areOthersWanted, address]);
   if (name === 'now') return <NowPage />;
+  if (name === 'manual') return <ManualPage />;
   const pages = otherPages.value;
   if (pages === 'loading') return <p>Loading the page …</p>;
   if (pages === 'failed') return <NotLoaded />;
@@ -37,17 +44,9 @@ export function OpenPage(): JSX.Element {
   return <Page key={name} />;
 }
 
-function NotLoaded(): JSX.Element {
-  const other = latestPair.value?.otherPage ?? null;
-  return (
-    <p role="alert">
-      This page could not be loaded from its server. Reload it
-      {other === null ? null : (
-        <>
-          , or <a href={`${other}/#${route.value}`}>open it on the other server</a>
-        </>
-      )}
-      .
-    </p>
-  );
-}
+const NotLoaded = (): JSX.Element => (
+  <p role="alert">
+    This page could not be loaded from its server. If that is running, reload the page.{' '}
+    <OtherServerLink>Open it on the other server</OtherServerLink>
+  </p>
+);

@@ -5,7 +5,7 @@
 import { ApiError, apiFetch } from './api.ts';
 import { ownAddress } from './own-address.ts';
 import { endWebSession, currentUser } from './session.ts';
-import { receivedAt, serverAddress, latestPair, type PairResponse } from './state.ts';
+import { otherAddress, receivedAt, serverAddress, latestPair, type PairResponse } from './state.ts';
 
 const FEED_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 1_000;
@@ -30,16 +30,10 @@ export async function followPairFeed(end: AbortSignal): Promise<void> {
         return endWebSession();
     }
     failures = receivedAt.value === before ? failures + 1 : 0;
-    const other = otherAddress();
+    const other = serverAddress.value === ownAddress ? otherAddress.value : ownAddress;
     if (!document.hidden && other !== null) serverAddress.value = other;
     if (failures > 1) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
   }
-}
-
-/** The address of the server that the page doesn't talk to now; null if it has no page. */
-function otherAddress(): string | null {
-  if (serverAddress.value !== ownAddress) return ownAddress;
-  return latestPair.value?.otherPage ?? null;
 }
 
 /** Resolves or rejects when the stream has ended. */

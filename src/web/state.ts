@@ -10,6 +10,8 @@ export type ServerOverview = NonNullable<PairResponse['primary']>;
 
 /** The address of the server that this page talks to; the page's own at first. */
 export const serverAddress = signal(ownAddress);
+/** The address of the server that has not sent this page; null if it has none, or that is not known yet. */
+export const otherAddress = signal<string | null>(null);
 /** The last state of the pair; null before the first answer. */
 export const latestPair = signal<PairResponse | null>(null);
 /** Null before the first answer. */
@@ -31,10 +33,14 @@ export const HISTORY_MS = 60_000;
 /** Names such as `clients/scanner-7`. */
 export const route = signal(routeIn(location.hash));
 
+// The other server's answers name this page's own server.
+latestPair.subscribe((pair) => {
+  if (pair !== null && serverAddress.peek() === ownAddress) otherAddress.value = pair.otherPage;
+});
 addEventListener('hashchange', () => (route.value = routeIn(location.hash)));
 setInterval(() => (now.value = Date.now()), 1_000);
 
 function routeIn(hash: string): string {
-  const name = hash.slice(1);
-  return name === '' || name.startsWith('in=') ? 'now' : name;
+  // A link that signs in may name a page after its code.
+  return hash.slice(1).replace(/^in=[^/]*\/?/, '') || 'now';
 }

@@ -6,6 +6,7 @@ import type { ResponseTo } from './responses.ts';
 import { get, NoResponseError } from './api.ts';
 import { Chart, NumberTiles, Card } from './components/index.ts';
 import { activeIn } from './active.ts';
+import { BUSIEST_CLIENTS } from './item-link.tsx';
 import { activeServer, latestPair } from './state.ts';
 import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
 import { countText } from './format.ts';
@@ -32,7 +33,8 @@ export function TrafficCard(): JSX.Element {
       title="Messages and clients"
       aside={
         <>
-          last 10 minutes, <a href="#history">last day</a>
+          last 10 minutes, <a href="#history">last day</a>,{' '}
+          <a href={`#${BUSIEST_CLIENTS}`}>busiest clients</a>
         </>
       }
       isStale={isStale}

@@ -84,7 +84,7 @@ export class DirectoryOperators {
     deps.directory.onAccountChange((previous, next) => {
       const mark = this.#principalOf(previous)?.directoryMark;
       if (mark !== undefined && mark !== this.#principalOf(next)?.directoryMark)
-        deps.endedSessions.end(mark, deps.time());
+        void deps.endedSessions.end(mark, deps.time());
     });
     deps.directory.onChange(() => {
       for (const check of this.#streamChecks) check();
@@ -140,7 +140,7 @@ export class DirectoryOperators {
     const { oldPasswordUntil = 0 } = account ?? {};
     const mayHaveOldPassword = startedAt < oldPasswordUntil && time() >= oldPasswordUntil;
     if (principal?.directoryMark === directoryMark && !mayHaveOldPassword) return principal;
-    endedSessions.end(directoryMark, startedAt);
+    void endedSessions.end(directoryMark, startedAt);
     return null;
   }
 

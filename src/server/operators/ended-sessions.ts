@@ -1,36 +1,49 @@
 /**
- * Remembers up to when the sessions with a `directoryMark` have ended, because the same mark returns if the account is
- * enabled again. The active server writes a note for each mark, also on behalf of the standby.
+ * Remembers up to when the sessions with a mark have ended: one whose operator has signed out, or all with a
+ * `directoryMark`, which returns if the account is enabled again. The active server writes a note for each mark, also on
+ * behalf of the standby. Until then, for example while no server is active, each server keeps the mark in a file.
  */
+import { join } from 'node:path';
 import * as z from 'zod';
 import type { Cancel, Clock } from '../../base/index.ts';
-import type { PeerRpc } from '../../ports/index.ts';
+import { withTimeout, type PeerRpc } from '../../ports/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { openKeptFile, type KeptFile } from './kept-file.ts';
 
 const SUBJECT = 'ended-sessions';
+/** The last release writes notes with this name too, for the standby. */
 const NOTES = 'ldap/ended/';
 const RETRY_MS = 2_000;
 /** Longer than any session. */
 const KEPT_MS = 86_400_000;
 const endSchema = z.tuple([z.string().regex(/^\w+$/), z.number()]);
+type Ends = z.infer<typeof endSchema>[];
+
+export const openEndedSessionsFile = (directory: string): KeptFile<Ends> =>
+  openKeptFile(join(directory, 'ended-sessions.json'), z.array(endSchema));
 
 type Deps = Readonly<{
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
   isActive: () => boolean;
-  clock: Pick<Clock, 'after'>;
+  file: KeptFile<Ends>;
+  /** Returns the pair time. */
+  time: () => number;
+  clock: Clock;
 }>;
 
 export class EndedSessions {
   readonly #deps: Deps;
   /** The times that no note has yet, by mark. */
-  readonly #unreplicated = new Map<string, number>();
+  readonly #unreplicated: Map<string, number>;
   #cancelRetry: Cancel | null = null;
 
   /** Must be called before the pair starts. */
   constructor(deps: Deps) {
     this.#deps = deps;
-    deps.rpc.handle(SUBJECT, async (body) => this.end(...endSchema.parse(body)));
+    this.#unreplicated = new Map(deps.file.initial);
+    if (this.#unreplicated.size > 0) this.#retryLater();
+    deps.rpc.handle(SUBJECT, (body) => this.end(...endSchema.parse(body)));
   }
 
   /** `startedAt`: pair time. */
@@ -38,11 +51,12 @@ export class EndedSessions {
     return startedAt <= Math.max(this.#noted(mark), this.#unreplicated.get(mark) ?? -1);
   }
 
-  /** Ends the sessions that have started up to this time. */
-  end(mark: string, at: number): void {
+  /** Ends the sessions that have started up to this time. Fulfils when both servers know it, or one is not responding. */
+  async end(mark: string, at: number): Promise<void> {
     if (this.has(mark, at)) return;
     this.#unreplicated.set(mark, at);
-    this.#replicate(mark, at);
+    const saved = this.#deps.file.save([...this.#unreplicated]);
+    await withTimeout(this.#deps.clock, RETRY_MS, Promise.all([saved, this.#replicate(mark, at)]));
   }
 
   close(): void {
@@ -53,17 +67,24 @@ export class EndedSessions {
     return Number(this.#deps.metadata.read(NOTES + mark) ?? -1);
   }
 
-  #replicate(mark: string, at: number): void {
-    const { metadata, rpc, isActive, clock } = this.#deps;
+  #replicate(mark: string, at: number): Promise<unknown> {
+    const { metadata, rpc, isActive } = this.#deps;
     if (isActive()) metadata.write(NOTES + mark, String(at), KEPT_MS, () => undefined);
-    else void rpc.request(SUBJECT, [mark, at]);
-    this.#cancelRetry ??= clock.after(RETRY_MS, () => this.#retry());
+    this.#retryLater();
+    return rpc.request(SUBJECT, [mark, at]);
+  }
+
+  #retryLater(): void {
+    this.#cancelRetry ??= this.#deps.clock.after(RETRY_MS, () => this.#retry());
   }
 
   #retry(): void {
+    const { file, time } = this.#deps;
+    const { size } = this.#unreplicated;
     this.#cancelRetry = null;
     for (const [mark, at] of this.#unreplicated)
-      if (this.#noted(mark) >= at) this.#unreplicated.delete(mark);
-      else this.#replicate(mark, at);
+      if (this.#noted(mark) >= at || time() - at > KEPT_MS) this.#unreplicated.delete(mark);
+      else void this.#replicate(mark, at);
+    if (this.#unreplicated.size < size) void file.save([...this.#unreplicated]);
   }
 }

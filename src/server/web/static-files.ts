@@ -18,13 +18,15 @@ export type InitialPageRenderer = (
 
 export type StaticFiles = Readonly<{
   initialHtml: (overview: Parameters<InitialPageRenderer>[0]) => string;
-  /** The part of a content security policy that allows these scripts and styles, and no others. */
+  /** The part of a content security policy that allows these styles and scripts, and no others. It ends with the scripts. */
   policy: string;
   /** Returns false if there is no such file. */
   serve: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
 }>;
 
 const APP = '/app.js';
+/** Its name is the same in each release, because the other server's page may ask for it. */
+const MANUAL = '/manual-view.js';
 
 const hashOf = (text: string | Buffer, encoding: 'hex' | 'base64'): string =>
   createHash('sha256').update(text).digest(encoding);
@@ -63,18 +65,19 @@ export async function loadStaticFiles(directory = join(projectDirectory, 'dist/w
   };
   return {
     initialHtml: (overview) => firstPage(overview, { script, styles }, ownInstance()),
-    policy: `script-src 'self' 'sha256-${hashOf(script, 'base64')}'; style-src 'sha256-${hashOf(styles, 'base64')}'`,
+    policy: `style-src 'sha256-${hashOf(styles, 'base64')}'; script-src 'self' 'sha256-${hashOf(script, 'base64')}'`,
     serve: (path, request, response) => {
       const file = scripts.get(path);
       if (file === undefined) return false;
       const isCompressed = acceptsGzip(request);
       // During an upgrade, a proxy may have fetched the page from the server with the other release.
-      const isOwnVersion = path !== APP || request.url?.endsWith(appAddress) === true;
+      const isOwnVersion = path === APP ? request.url?.endsWith(appAddress) === true : path !== MANUAL;
       response.writeHead(200, {
         'content-type': 'text/javascript; charset=utf-8',
         // Each version has an address of its own, so a browser never needs to ask again.
         'cache-control': isOwnVersion ? 'public, max-age=31536000, immutable' : 'no-store',
         vary: 'accept-encoding',
+        ...(path === MANUAL ? { 'access-control-allow-origin': '*' } : {}),
         'x-content-type-options': 'nosniff',
         ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
       });

@@ -26,6 +26,7 @@ import type { Profile } from '../../profile/index.ts';
 import { webErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
 import type { webSessionEndpoint } from '../api/pair.ts';
+import { permissionsOf } from '../operators/operator-accounts.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import { isSharedAddress, otherPageOf, policySourceOf } from '../web-addresses.ts';
 import { hasProxyEndedTls, ReverseProxies } from './reverse-proxies.ts';
@@ -117,17 +118,24 @@ export class WebServer {
   readonly #manual = new ManualPages();
   /** Where the page may send its requests. */
   readonly #connectSources: string;
+  /** The page may load the manual's code from the other server, unless the policy can't name its host. */
+  readonly #policy: string;
 
   constructor(server: WebServerDeps, files: StaticFiles) {
     this.#server = server;
     this.#files = files;
     this.proxies = new ReverseProxies(server.profile.web);
-    this.#connectSources = `'self' ${policySourceOf(otherPageOf(server.profile) ?? '')}`;
+    const other = policySourceOf(otherPageOf(server.profile) ?? '');
+    this.#connectSources = `'self' ${other}`;
+    this.#policy = `${files.policy} ${other.includes('*') ? '' : other}`;
   }
 
   /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
-  authenticate({ headers }: IncomingMessage): Principal | null | Promise<Principal | null> {
-    const [, credential = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
+  authenticate(request: IncomingMessage): Principal | null | Promise<Principal | null> {
+    return this.#principalOf(credentialOf(request));
+  }
+
+  #principalOf(credential: string): Principal | null | Promise<Principal | null> {
     const { webSessions, operators } = this.#server;
     const principal = isToken(credential) ? operators.byToken(credential) : webSessions.verify(credential);
     // The session may be valid, so the page must not sign the user out.
@@ -155,6 +163,8 @@ export class WebServer {
       return true;
     }
     if (method === 'POST' && path === '/sign-in') return this.#signIn(request, response);
+    if (method === 'POST' && path === '/sign-out') return this.#signOut(request, response);
+    if (method === 'POST' && path === '/sign-in-link') return this.#sendMoveLink(request, response);
     if (method !== 'GET') return false;
     if (path === '/watch') this.#endWithSession(request, response);
     if (path === '/manual.json') return this.#sendManual(request, response);
@@ -181,7 +191,7 @@ export class WebServer {
     response.writeHead(200, {
       'content-type': 'text/html; charset=utf-8',
       'cache-control': 'no-store',
-      'content-security-policy': `default-src 'none'; ${this.#files.policy}; img-src 'self' data:; connect-src ${this.#connectSources}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
+      'content-security-policy': `default-src 'none'; ${this.#policy}; img-src 'self' data: blob:; connect-src ${this.#connectSources}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
       'x-content-type-options': 'nosniff',
       'referrer-policy': 'no-referrer',
       ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
@@ -201,14 +211,37 @@ export class WebServer {
     return true;
   }
 
+  async #signOut(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    const { webSessions } = this.#server;
+    if (!webSessions.isReady) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+    await webSessions.end(credentialOf(request));
+    sendJson(response, 200, {});
+    return true;
+  }
+
+  /** A browser keeps a session for one address only. With this link, the other server's page takes it along. */
+  async #sendMoveLink(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    requireLogin(await this.authenticate(request));
+    sendJson(response, 200, { link: this.#server.webSessions.createMoveLink(credentialOf(request)) });
+    return true;
+  }
+
+  /** A wall display stays signed in for as long as its token is valid. */
+  async #resumeSession(pass: string): Promise<WebSession> {
+    const principal = requireLogin(await this.#principalOf(pass));
+    const until = this.#server.webSessions.claimsOf(pass)?.until ?? Number.MAX_SAFE_INTEGER;
+    return { pass, until, name: principal.name, ...permissionsOf(principal) };
+  }
+
   async #createSession(credentials: z.infer<typeof signIn>, request: IncomingMessage): Promise<WebSession> {
     const { webSessions, operators } = this.#server;
     if ('token' in credentials) {
-      const principal = requireLogin(operators.byToken(credentials.token));
-      // A wall display stays signed in for as long as its token is valid.
-      return { pass: credentials.token, until: Number.MAX_SAFE_INTEGER, ...principal };
+      requireLogin(operators.byToken(credentials.token));
+      return this.#resumeSession(credentials.token);
     }
     if ('link' in credentials) {
+      const moved = webSessions.redeemMoveLink(credentials.link);
+      if (moved !== null) return this.#resumeSession(moved);
       const principal = await webSessions.redeemLoginLink(credentials.link);
       return principal === null
         ? this.#redeemOnOther(credentials.link)
@@ -239,6 +272,9 @@ export class WebServer {
     return session;
   }
 }
+
+const credentialOf = ({ headers }: IncomingMessage): string =>
+  /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? '';
 
 function requireLogin(principal: Principal | null): Principal {
   if (principal === null) throw new AdminError('LS_ADMIN_LOGIN', adminErrors.LS_ADMIN_LOGIN());

@@ -1,14 +1,15 @@
 /**
  * Issues and verifies the sessions of the web console, which keep operators signed in. A session is valid on both
- * servers, because both know the key that signs it. It expires after 12 hours, or earlier if the operator is removed or
- * gets a new password or token. The same applies to links that operators create.
+ * servers, because both know the key that signs it. It expires after 12 hours, or earlier if the operator signs out,
+ * is removed, or gets a new password or token. The same applies to links that operators create.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { ROLES, type Principal } from '../../admin/index.ts';
+import { ROLES, tokenHash, type Principal } from '../../admin/index.ts';
 import { isSameSecret, acceptedSecrets, secretsOf, type SecretSource } from '../../io/tls-port/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { DirectoryOperators } from '../operators/directory-operators.ts';
+import type { EndedSessions } from '../operators/ended-sessions.ts';
 import { permissionsOf, type OperatorAccounts } from '../operators/operator-accounts.ts';
 
 const METADATA_KEY = 'web key';
@@ -16,6 +17,8 @@ const PREFIX = 'lsp_';
 export const WEB_SESSION_MS = 12 * 3_600_000;
 /** Short, because a link is meant for the person who has just requested it. */
 export const LOGIN_LINK_MS = 10 * 60_000;
+/** The browser opens it immediately. */
+const MOVE_LINK_MS = 60_000;
 const LINKS_MAX = 100;
 
 const claimsSchema = z.object({
@@ -36,6 +39,7 @@ export type WebSessionsDeps = Readonly<{
   metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
   operators: Pick<OperatorAccounts, 'fingerprintOf'>;
   directoryOperators: Pick<DirectoryOperators, 'resume'>;
+  endedSessions: Pick<EndedSessions, 'has' | 'end'>;
   /** Returns the pair time (ms since 1970), which both servers share. */
   time: () => number;
 }>;
@@ -46,6 +50,9 @@ export class WebSessions {
     string,
     Readonly<{ principal: Principal; mark: string | null; until: number; secret: string }>
   >();
+
+  /** The sessions that a browser takes to this server's address, by their codes. */
+  readonly #moves = new Map<string, Readonly<{ pass: string; until: number }>>();
 
   /** The key was written, and is not committed yet. */
   #isPreparing = false;
@@ -99,6 +106,28 @@ export class WebSessions {
     return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
   }
 
+  /** Returns a code for which this server's page gets the same session once. Signing out then ends it on both pages. */
+  createMoveLink(pass: string): string {
+    const [oldest = ''] = this.#moves.keys();
+    if (this.#moves.size >= LINKS_MAX) this.#moves.delete(oldest);
+    const code = randomBytes(16).toString('base64url');
+    this.#moves.set(code, { pass, until: this.#deps.time() + MOVE_LINK_MS });
+    return code;
+  }
+
+  /** Null unless the code is a fresh one from `createMoveLink`. */
+  redeemMoveLink(code: string): string | null {
+    const found = this.#moves.get(code);
+    this.#moves.delete(code);
+    return found !== undefined && found.until >= this.#deps.time() ? found.pass : null;
+  }
+
+  /** Ends a session on both servers. Does nothing if it is not valid. */
+  async end(token: string): Promise<void> {
+    if (this.claimsOf(token) !== null)
+      await this.#deps.endedSessions.end(tokenHash(token), this.#deps.time());
+  }
+
   /** Null if the pair has no key yet, because no server has been active since the last upgrade. */
   issue(principal: Principal): WebSession | null {
     const { name, role, directoryMark } = principal;
@@ -113,21 +142,28 @@ export class WebSessions {
 
   /** Null if the session is not valid. Only an account of the directory may have to wait. */
   verify(token: string): Principal | null | Promise<Principal | null> {
-    const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
-    const signatures = acceptedSecrets(this.#deps.secret).flatMap((secret) => this.#sign(text, secret) ?? []);
-    if (text === '' || !signatures.some((one) => isSameSecret(given, one))) return null;
-    // It was written by `issue`, perhaps of another release.
-    const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
-    if (!read.success || read.data.until < this.#deps.time()) return null;
-    const { name, role, mark, directoryMark } = read.data;
+    const claims = this.claimsOf(token);
+    if (claims === null) return null;
+    const { name, role, mark, directoryMark } = claims;
     if (directoryMark !== undefined)
       return this.#deps.directoryOperators.resume(
         { name, role, directoryMark },
-        read.data.until - WEB_SESSION_MS,
+        claims.until - WEB_SESSION_MS,
       );
     if (mark === null) return { name, role };
     const operator = this.#deps.operators.fingerprintOf(name);
     return operator?.mark === mark ? { name, ...permissionsOf(operator) } : null;
+  }
+
+  /** Null if this pair has not signed the token, or its session has ended. */
+  claimsOf(token: string): Claims | null {
+    const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
+    const signatures = acceptedSecrets(this.#deps.secret).flatMap((secret) => this.#sign(text, secret) ?? []);
+    if (text === '' || !signatures.some((one) => isSameSecret(given, one))) return null;
+    if (this.#deps.endedSessions.has(tokenHash(token), 0)) return null;
+    // It was written by `issue`, perhaps of another release.
+    const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
+    return read.success && read.data.until >= this.#deps.time() ? read.data : null;
   }
 
   #fingerprintOf({ name, hasSecret }: Principal): string | null {

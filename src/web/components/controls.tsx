@@ -37,6 +37,10 @@ export function Button({
   );
 }
 
+/** Nobody can tell the kinds of spaces apart, see one at the end, or type the mark of a name that was cut. */
+const plain = (text: string): string => text.replaceAll(/\s+/g, ' ').replace(/…$/, '').trim();
+const isTyped = (name: string, typed: string): boolean => typed !== '' && plain(typed) === plain(name);
+
 /** The outcome of a command: the reason if it was refused, or null if it is done and the result is visible. */
 type DialogAction = () => Promise<string | null>;
 
@@ -113,7 +117,8 @@ export function Dialog({
     }
     stage.value = (isForm || stop !== undefined) && isRefused ? 'asks' : 'refused';
   };
-  const isReady = stage.value === 'asks' && why === null && (name === undefined || typed.value === name);
+  const isReady =
+    stage.value === 'asks' && why === null && (name === undefined || isTyped(name, typed.value));
   const canStop = stage.value === 'runs' && stop !== undefined;
   const onKeyDown = (event: KeyboardEvent): void => {
     if (!isForm || event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement))

@@ -71,7 +71,7 @@ export const SentToCard = ({
   </Card>
 );
 
-const USERS_SHOWN = 10;
+const USERS_SHOWN = 5;
 
 const USER_COLUMNS: readonly TableColumn<ResponseTo<'GET /user-traffic'>['users'][number]>[] = [
   {
@@ -94,11 +94,7 @@ export function BusiestUsersCard({
   const rows = data.users.slice(0, USERS_SHOWN);
   const shown = rows.length < data.matches ? `${rows.length} of ${countText(data.matches)}, ` : '';
   return (
-    <Card
-      title="Busiest users"
-      aside={`${shown}first the one that ${TRAFFIC_ORDERS[sort]}`}
-      isStale={isStale}
-    >
+    <Card title="Busiest users" aside={`${shown}who ${TRAFFIC_ORDERS[sort]}`} isStale={isStale}>
       <DataTable columns={USER_COLUMNS} rows={rows} keyOf={({ user }) => JSON.stringify(user)} />
     </Card>
   );

@@ -1,7 +1,7 @@
 /** Lists the clients, with a search by part of their names and a choice of sort order. */
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { isTrafficSort, jmsProtocolText } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
@@ -20,7 +20,7 @@ import {
 import { route } from '../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
 import { awayText, countText, shortText } from '../format.ts';
-import { AMQP, clientAddress, openItem } from '../item-link.tsx';
+import { AMQP, BUSIEST_CLIENTS, clientAddress, openItem } from '../item-link.tsx';
 import { BusiestUsersCard, TRAFFIC_COLUMNS, TRAFFIC_ORDERS } from './client-traffic.tsx';
 import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
@@ -45,7 +45,11 @@ const isSlowOnly = signal(false);
 const page = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
 
 export function ClientsPage(): JSX.Element {
-  const clientId = openItem();
+  const isBusiest = route.value === BUSIEST_CLIENTS;
+  useLayoutEffect(() => {
+    if (isBusiest && !isTrafficSort(sort.peek())) sortBy('in');
+  }, [isBusiest]);
+  const clientId = isBusiest ? null : openItem();
   if (clientId !== null && route.value.startsWith(`clients/${AMQP}`))
     return <ClientPage key={clientId} clientId={clientId.slice(AMQP.length)} protocol="amqp" />;
   if (clientId !== null && route.value !== SLOW_CLIENTS)
@@ -101,8 +105,11 @@ function List(): JSX.Element {
         />
         <Select name="Order" value={sort.value} choices={SORT_ORDERS} set={sortBy} />
       </PageTitle>
-      <ClientWaitsCard />
-      <BusiestUsersCard sort={isTrafficSort(sort.value) ? sort.value : 'in'} search={search.value} />
+      {isTrafficSort(sort.value) ? (
+        <BusiestUsersCard sort={sort.value} search={search.value} />
+      ) : (
+        <ClientWaitsCard />
+      )}
       {data === null ? null : <ClientTable key={requestKey} data={data} isStale={isStale} />}
       <DeviceAddressesCard />
     </>

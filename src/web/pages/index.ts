@@ -1,4 +1,4 @@
-/** The pages other than Now, by their names in the menu. Browsers load this file and its imports after Now. */
+/** The pages other than Now and Manual, by their names in the menu. Browsers load this file and its imports after Now. */
 import type { JSX } from 'preact';
 import type { PageName } from '../menu.ts';
 import { AccessPage } from './access.tsx';
@@ -6,13 +6,12 @@ import { AlertsPage } from './alerts.tsx';
 import { ClientsPage } from './clients.tsx';
 import { ForwardsPage } from './forwards.tsx';
 import { HistoryPage } from './history.tsx';
-import { ManualPage } from './manual.tsx';
 import { QueuesPage } from './queues.tsx';
 import { ServicesPage } from './services.tsx';
 import { SettingsPage } from './settings.tsx';
 import { TopicsPage } from './topics.tsx';
 
-export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.Element>> = {
+export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now' | 'manual'>, () => JSX.Element>> = {
   clients: ClientsPage,
   queues: QueuesPage,
   forwards: ForwardsPage,
@@ -22,7 +21,6 @@ export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now'>, () => JSX.El
   history: HistoryPage,
   settings: SettingsPage,
   access: AccessPage,
-  manual: ManualPage,
 };
 
 export { pollStates } from './poll-states.ts';

@@ -39,8 +39,12 @@ async function operators() {
   const endedAt = (isActive: boolean) =>
     new EndedSessions({
       metadata: notes,
-      rpc: { handle: (_, handler) => handlers.push(handler), request: (_, body) => handlers[0]?.(body) },
+      rpc: {
+        handle: (_, handler) => handlers.push(handler),
+        request: async (_, body) => handlers[0]?.(body),
+      },
       isActive: () => isActive,
+      file: { initial: null, save: async () => undefined },
       clock: { after: () => () => undefined },
     });
   endedAt(true);
@@ -62,6 +66,7 @@ async function operators() {
     metadata: notes,
     operators: accounts,
     directoryOperators,
+    endedSessions: endedAt(false),
     time: () => state.now,
   });
   sessions.ensureSigningKey(true);

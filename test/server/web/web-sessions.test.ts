@@ -6,10 +6,12 @@ import { accountsWith, recordOf } from '../operators/accounts-fixture.ts';
 
 async function passesFor(...names: readonly string[]) {
   const { accounts, time, notes: metadata } = await accountsWith(...names);
+  const ended = new Set<string>();
   const passes = new WebSessions({
     secret: 'a-secret',
     metadata,
     operators: accounts,
+    endedSessions: { has: (mark) => ended.has(mark), end: async (mark) => void ended.add(mark) },
     time: () => time.pair,
   });
   passes.ensureSigningKey(true);
@@ -55,4 +57,17 @@ test('a link of somebody who can read the profile needs no operator, even if one
   const link = passes.createLoginLink(owner);
   time.pair += LOGIN_LINK_MS + 1;
   expect(passes.redeemLoginLink(link)).toBe(null);
+});
+
+test('signing out ends one session, and a link to the other address gives the same one once', async () => {
+  const { time, passes } = await passesFor('ann');
+  const first = passes.issue(ANN)?.pass ?? '';
+  time.pair += 1;
+  const second = passes.issue(ANN)?.pass ?? '';
+  const [link, late] = [passes.createMoveLink(first), passes.createMoveLink(first)];
+  expect([passes.redeemMoveLink(link), passes.redeemMoveLink(link)]).toEqual([first, null]);
+  await passes.end(first);
+  expect([passes.verify(first), passes.verify(second)]).toEqual([null, ANN]);
+  time.pair += LOGIN_LINK_MS;
+  expect(passes.redeemMoveLink(late)).toBe(null);
 });
