@@ -108,7 +108,7 @@ export class Connections {
   readonly spaceGate: SpaceGate;
   readonly #throttled = new Set<() => void>();
   readonly #traffic = new TrafficCounters();
-  readonly trafficTable = new TrafficTable(this.#traffic);
+  readonly trafficTable = new TrafficTable();
   readonly #unprocessed = { bytes: 0 };
   readonly #readQueue: WorkQueue<() => void>;
   readonly #delivery: DeliveryLoop;

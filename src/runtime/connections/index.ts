@@ -41,4 +41,4 @@ export {
 } from './intake.ts';
 export { SharedBudget } from './memory-budget.ts';
 export type { Waiter } from './space-gate.ts';
-export type { ClientTraffic } from './traffic/client-traffic.ts';
+export { readTraffic, type ClientTraffic } from './traffic/client-traffic.ts';

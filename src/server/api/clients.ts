@@ -285,7 +285,7 @@ function busiestTopicsOf(server: Server, client: ListedClient): z.infer<typeof d
   const busiest: (z.infer<typeof flowSchema> & { topic: string })[] = [];
   const now = server.connections.now();
   for (const sent of countersOf(server, client)?.addresses.all() ?? [])
-    addToTopN(busiest, { topic: sent.address, ...sent.read(now) }, isBusier, TOPICS_MAX);
+    addToTopN(busiest, { topic: sent.address, ...sent.meter.read(now) }, isBusier, TOPICS_MAX);
   return busiest;
 }
 

@@ -110,7 +110,7 @@ function* producersOf(
       protocol: connection.listener.protocol,
       user: connection.identity?.user ?? null,
       address: connection.remote,
-      sent: own.reduce((sum, sent) => sum + sent.read(queueMeter.now()).messages, 0),
+      sent: own.reduce((sum, sent) => sum + sent.meter.read(queueMeter.now()).messages, 0),
       lastSentAt: own.length === 0 ? null : own.reduce((last, { lastAt }) => Math.max(last, lastAt), 0),
       ...(waitingSince !== undefined && { waitingSince }),
     } as const;

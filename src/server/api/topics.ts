@@ -139,7 +139,7 @@ function* sendersByTopic(
     for (const sent of addresses.all()) {
       yield;
       if (sent.address.startsWith('$queue/') || !isFound(sent.address)) continue;
-      const flow = sent.read(connections.now());
+      const flow = sent.meter.read(connections.now());
       const isLeftOut = flow.messagesPerSecond < 1 && byTopic.size >= COLLECTED_MAX;
       if (isLeftOut && !byTopic.has(sent.address)) continue;
       const senders = byTopic.get(sent.address) ?? { ...NO_SENDERS, busiest: [] };

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { AdminError, adminErrors, listOf } from '../../admin/index.ts';
 import { addToTopN, isTrafficSort, trafficValue, turnsOf } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
+import { readTraffic } from '../../runtime/connections/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { TRAFFIC_SORTS_TEXT, trafficSchema } from './traffic-schema.ts';
 
@@ -36,7 +37,11 @@ export const userTrafficEndpoint = endpoint({
     await turnsOf(clock).each(connections.trafficTable.users(), (one) => {
       if (!(one.name ?? '').toLowerCase().includes(search)) return;
       matches += 1;
-      const row = { user: one.name, connections: one.connections, traffic: one.read(connections.now()) };
+      const row = {
+        user: one.name,
+        connections: one.connections,
+        traffic: readTraffic(one, connections.now()),
+      };
       addToTopN(users, row, isBefore, USERS_MAX);
     });
     return { isServing: serves(pair.state), users, matches };

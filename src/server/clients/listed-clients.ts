@@ -10,7 +10,12 @@ import {
   type OpId,
   type Session,
 } from '../../core/broker/index.ts';
-import type { ClientTraffic, JmsClient, Connection } from '../../runtime/connections/index.ts';
+import {
+  readTraffic,
+  type ClientTraffic,
+  type JmsClient,
+  type Connection,
+} from '../../runtime/connections/index.ts';
 import { subscriberOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 
@@ -55,11 +60,12 @@ export function trafficOf(
 ): Traffic {
   const [counters, now] = [countersOf(server, client), server.connections.now()];
   if (counters === null) return { in: NO_FLOW, out: NO_FLOW };
-  if (filter === null) return counters.read(now);
+  const traffic = readTraffic(counters, now);
+  if (filter === null) return traffic;
   let sum = NO_FLOW;
   for (const sent of counters.addresses.all())
-    if (topicMatches(filter, sent.address)) sum = addFlows(sum, sent.read(now));
-  return { in: sum, out: counters.read(now).out };
+    if (topicMatches(filter, sent.address)) sum = addFlows(sum, sent.meter.read(now));
+  return { in: sum, out: traffic.out };
 }
 
 /** Returns null if it has neither a connection nor a durable session. */

@@ -8,7 +8,6 @@ import {
   SentAddresses,
 } from '../../../src/runtime/connections/traffic/sent-addresses.ts';
 import { LEFT_CLIENTS_MAX, TrafficTable } from '../../../src/runtime/connections/traffic/traffic-table.ts';
-import { TrafficCounters } from '../../../src/runtime/sys/index.ts';
 import {
   connectPacket,
   ConnectionHarness,
@@ -110,7 +109,7 @@ test('a rate is steady across its windows, and falls to 0', () => {
 });
 
 test('clients that have left and their users are forgotten, the first one first', () => {
-  const table = new TrafficTable(new TrafficCounters());
+  const table = new TrafficTable();
   table.connected('jms', 'stays', 'u0');
   for (let n = 0; n < LEFT_CLIENTS_MAX + 2; n += 1) {
     const client = table.connected('mqtt', `c${n}`, `u${n}`);
@@ -133,6 +132,6 @@ test('a new topic for each message takes a fixed amount of memory, and hides nei
     spray.count(`reply/${at}`, false, 1, at);
   }
   expect([...spray.all()]).toHaveLength(ADDRESS_SLOTS - 1);
-  expect([...busy.all()].map((sent) => Math.round(sent.read(100_000).messagesPerSecond))).toEqual([40]);
+  expect([...busy.all()].map((sent) => Math.round(sent.meter.read(100_000).messagesPerSecond))).toEqual([40]);
   expect([...producer.all()]).toHaveLength(1);
 });

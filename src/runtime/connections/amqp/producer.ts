@@ -187,7 +187,10 @@ class Producer implements IncomingHandler, HostedLink, Waiter {
   }
 
   message(delivery: IncomingDelivery): void {
-    const now = this.#host.context.pairClock.now();
+    const { traffic, pairClock } = this.#host.context;
+    const now = pairClock.now();
+    traffic.messagesIn += 1;
+    traffic.payloadIn += delivery.payload.length;
     this.#host.connection.traffic.received(delivery.payload.length, now);
     if (this.#forwarded !== null)
       return this.#forwarded.receive(delivery, () => this.#submissionOf(delivery, now));

@@ -163,7 +163,8 @@ export abstract class JmsConsumer implements Link {
   deliver(): void {
     const { member, client } = this;
     if (member === null) return;
-    const now = client.context.pairClock.now();
+    const { pairClock, traffic } = client.context;
+    const now = pairClock.now();
     while (this.#usableCredit() > 0) {
       if (!client.quota.allowsMore()) {
         client.schedule(this);
@@ -172,6 +173,8 @@ export abstract class JmsConsumer implements Link {
       const next = member.take();
       if (next === null) break;
       client.delivered += 1;
+      traffic.messagesOut += 1;
+      traffic.payloadOut += next.message.payload.length;
       client.connection.traffic.delivered(next.message.payload.length, now);
       client.quota.sent(next.message.bytes);
       this.send(next, now);

@@ -111,7 +111,7 @@ export class SendRules {
       const why = context.whyNoMemory({ type: 'submit', sender, at: sentAt, content, duplicateId });
       if (why !== null) return overLimit(`its _AMQ_DUPL_ID can't be remembered, because ${why}`);
     }
-    connection.traffic.addresses.count(address, content.arrivedAt !== undefined, sections.length, sentAt);
+    connection.traffic.admitted(address, content.arrivedAt !== undefined, sentAt);
     return { content, duplicateId };
   }
 

@@ -271,8 +271,11 @@ export class Deliverer {
 
   #send(delivery: Delivery, sent: Parameters<DeliveryEncoder['publish']>[1], now: number): void {
     const { context, encoder, connection } = this.#deps;
-    context.traffic.packetsOut += 1;
+    const { traffic } = context;
+    traffic.packetsOut += 1;
     this.delivered += 1;
+    traffic.messagesOut += 1;
+    traffic.payloadOut += delivery.message.payload.length;
     connection.traffic.delivered(delivery.message.payload.length, now);
     this.#quota.sent(delivery.message.bytes);
     if (this.session.groupDeliveries !== null) this.#memory.lent();

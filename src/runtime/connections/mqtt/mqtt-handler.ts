@@ -248,6 +248,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     this.#context.traffic.packetsIn += 1;
     if (this.#mustSubscribe && packet.type === 'subscribe') this.#removeLossMark();
     this.#readAt = this.#context.pairClock.now();
+    if (packet.type === 'publish') this.#connection.traffic.received(packet.payload.length, this.#readAt);
     return this.#protocol.step(packet, this.#readAt);
   }
 
@@ -431,9 +432,9 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   }
 
   #countIn({ address, payload, arrivedAt }: MessageContent): void {
-    const { traffic } = this.#connection;
-    traffic.received(payload.length, this.#readAt);
-    traffic.addresses.count(address, arrivedAt !== undefined, payload.length, this.#readAt);
+    this.#connection.traffic.admitted(address, arrivedAt !== undefined, this.#readAt);
+    this.#context.traffic.messagesIn += 1;
+    this.#context.traffic.payloadIn += payload.length;
   }
 
   /**

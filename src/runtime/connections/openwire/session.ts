@@ -183,11 +183,13 @@ export class Session {
   /** `transaction`: null if the message is in none, the refusal if that is not open, and `repeated` if the pair has the message. */
   send(message: SentMessage, transaction: ClientTransaction | Refusal | 'repeated' | null): void {
     const { client, flow, answer, isBridge } = this.#host;
-    const { pairClock, amqp } = client.context;
+    const { traffic, pairClock, amqp } = client.context;
     const { producerId, responseRequired } = message;
     const bytes =
       'content' in message ? (message.content?.length ?? 0) + (message.properties?.length ?? 0) : 0;
     const sentAt = pairClock.now();
+    traffic.messagesIn += 1;
+    traffic.payloadIn += bytes;
     client.connection.traffic.received(bytes, sentAt);
     const window = responseRequired ? null : this.#producers.get(producerId.value)?.window;
     window?.stopRefund();

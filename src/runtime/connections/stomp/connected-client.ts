@@ -174,7 +174,7 @@ export class ConnectedClient {
 
   #send(frame: StompFrame, to: WrittenAddress, replyTo: WrittenAddress | null): void {
     const { client, flow, options } = this.#deps;
-    const { pairClock } = client.context;
+    const { traffic, pairClock } = client.context;
     const transaction = this.#transactionOf(frame);
     const sentAt = pairClock.now();
     const messageId = `ID:stomp-${client.sender.connection.toString(36)}:-1:1:${(this.#sent += 1)}`;
@@ -194,6 +194,8 @@ export class ConnectedClient {
       mark: markIn(frame),
     };
     const admit = () => this.#sends.rules.admitJms(to, () => message, sentAt, terms);
+    traffic.messagesIn += 1;
+    traffic.payloadIn += frame.body.length;
     client.connection.traffic.received(frame.body.length, sentAt);
     // A late reply must not end the responder's connection.
     const done = (refused: Refusal | null): void => {

@@ -1,6 +1,5 @@
-/** Counts the messages of one client, and with them those of its user and of the server. */
+/** Counts the messages of one client, and with them those of its user. */
 import { NO_FLOW, type Traffic } from '../../../base/index.ts';
-import type { TrafficCounters } from '../../sys/index.ts';
 import { FlowMeter } from './flow-meter.ts';
 import { SentAddresses, type AddressSlots } from './sent-addresses.ts';
 
@@ -8,76 +7,58 @@ import { SentAddresses, type AddressSlots } from './sent-addresses.ts';
 export type Layer = 'mqtt' | 'jms';
 
 /** A direction gets its meter with its first message, because most clients only send or only receive. */
-class Meters {
-  #in: FlowMeter | null = null;
-  #out: FlowMeter | null = null;
+type Meters = Record<keyof Traffic, FlowMeter | null>;
 
-  addIn(bytes: number, now: number): void {
-    (this.#in ??= new FlowMeter(now)).add(bytes, now);
-  }
+/** `now`: pair time (ms). */
+export const readTraffic = (meters: Meters, now: number): Traffic => ({
+  in: meters.in?.read(now) ?? NO_FLOW,
+  out: meters.out?.read(now) ?? NO_FLOW,
+});
 
-  addOut(bytes: number, now: number): void {
-    (this.#out ??= new FlowMeter(now)).add(bytes, now);
-  }
+/** `name`: null for all anonymous clients. `clients`: those that the table has. `connections`: those that are open. */
+export type UserTraffic = Meters & { readonly name: string | null; clients: number; connections: number };
 
-  /** `now`: pair time (ms). */
-  read(now: number): Traffic {
-    return { in: this.#in?.read(now) ?? NO_FLOW, out: this.#out?.read(now) ?? NO_FLOW };
-  }
+export const newUserTraffic = (name: string | null): UserTraffic => ({
+  name,
+  clients: 0,
+  connections: 0,
+  in: null,
+  out: null,
+});
 
-  get isUnused(): boolean {
-    return this.#in === null && this.#out === null;
-  }
-}
-
-export class UserTraffic extends Meters {
-  /** Null for all anonymous clients. */
-  readonly name: string | null;
-  /** The number of its clients that the table has, and of their open connections. */
-  clients = 0;
-  connections = 0;
-
-  constructor(name: string | null) {
-    super();
-    this.name = name;
-  }
-}
-
-export class ClientTraffic extends Meters {
+export class ClientTraffic implements Meters {
   readonly layer: Layer;
   readonly clientId: string;
   readonly user: UserTraffic;
   readonly addresses: SentAddresses;
+  in: FlowMeter | null = null;
+  out: FlowMeter | null = null;
   /** Open connections. They may share a client ID, except in MQTT. */
   connections = 0;
-  readonly #server: TrafficCounters;
+  #lastBytes = 0;
 
-  constructor(
-    { layer, clientId, user }: Pick<ClientTraffic, 'layer' | 'clientId' | 'user'>,
-    server: TrafficCounters,
-    slots: AddressSlots,
-  ) {
-    super();
+  constructor(layer: Layer, clientId: string, user: UserTraffic, slots: AddressSlots) {
     this.layer = layer;
     this.clientId = clientId;
     this.user = user;
     this.addresses = new SentAddresses(slots);
-    this.#server = server;
   }
 
-  /** The server has received a message from this client. */
+  /** The server has received a message from this client, and may still refuse it. */
   received(bytes: number, now: number): void {
-    this.addIn(bytes, now);
-    this.user.addIn(bytes, now);
-    this.#server.messagesIn += 1;
-    this.#server.payloadIn += bytes;
+    this.#lastBytes = bytes;
+    (this.in ??= new FlowMeter(now)).add(bytes, now);
+    (this.user.in ??= new FlowMeter(now)).add(bytes, now);
+  }
+
+  /** The last message was admitted to this address. It counts with its size on arrival, not in its stored form. */
+  admitted(address: string, isForQueue: boolean, now: number): void {
+    this.addresses.count(address, isForQueue, this.#lastBytes, now);
   }
 
   /** The server has sent a message to this client. */
   delivered(bytes: number, now: number): void {
-    this.addOut(bytes, now);
-    this.user.addOut(bytes, now);
-    this.#server.messagesOut += 1;
-    this.#server.payloadOut += bytes;
+    (this.out ??= new FlowMeter(now)).add(bytes, now);
+    (this.user.out ??= new FlowMeter(now)).add(bytes, now);
   }
 }

@@ -11,14 +11,15 @@ const LENGTH_MAX = 1024;
 /** An address with this many messages per second keeps its slot. */
 const BUSY_RATE = 1;
 
-export class SentAddress extends FlowMeter {
+class SentAddress {
+  readonly meter: FlowMeter;
   readonly address: string;
   readonly sender: SentAddresses;
   /** Pair time (ms) of the last message. */
   lastAt: number;
 
   constructor(address: string, sender: SentAddresses, now: number) {
-    super(now);
+    this.meter = new FlowMeter(now);
     this.address = address;
     this.sender = sender;
     this.lastAt = now;
@@ -40,7 +41,7 @@ export class AddressSlots {
     if (previous !== undefined && now === this.#checkedAt) return null;
     this.#checkedAt = now;
     this.#next = (index + 1) % ADDRESS_SLOTS;
-    if (previous !== undefined && previous.read(now).messagesPerSecond >= BUSY_RATE) return null;
+    if (previous !== undefined && previous.meter.read(now).messagesPerSecond >= BUSY_RATE) return null;
     previous?.sender.forget(previous);
     return (this.#slots[index] = new SentAddress(address, sender, now));
   }
@@ -60,7 +61,7 @@ export class SentAddresses {
   count(address: string, isForQueue: boolean, bytes: number, now: number): void {
     const sent = this.#last?.address === address ? this.#last : this.#find(address, isForQueue, now);
     if (sent === null) return;
-    sent.add(bytes, now);
+    sent.meter.add(bytes, now);
     sent.lastAt = now;
     this.#last = sent;
   }

@@ -2,8 +2,7 @@
  * The traffic of each client and user since this server became active. It is only in memory. A client keeps its counts
  * when it reconnects, so that one which connects for each message is found too.
  */
-import type { TrafficCounters } from '../../sys/index.ts';
-import { ClientTraffic, UserTraffic, type Layer } from './client-traffic.ts';
+import { ClientTraffic, newUserTraffic, type Layer, type UserTraffic } from './client-traffic.ts';
 import { AddressSlots } from './sent-addresses.ts';
 
 /** Of the clients that have left, the table keeps the last ones. A user is forgotten with its last client. */
@@ -13,19 +12,12 @@ const ID_LENGTH_MAX = 1_000;
 
 export class TrafficTable {
   /** Stands in until a connection has a client. It is in no list. */
-  readonly unnamed: ClientTraffic;
-  readonly #server: TrafficCounters;
+  readonly unnamed = new ClientTraffic('mqtt', '', newUserTraffic(null), new AddressSlots());
   readonly #clients = { mqtt: new Map<string, ClientTraffic>(), jms: new Map<string, ClientTraffic>() };
   readonly #users = new Map<string | null, UserTraffic>();
   /** With the pair time (ms) at which they left, the first one first. */
   readonly #left = new Map<ClientTraffic, number>();
   #slots = new AddressSlots();
-
-  constructor(server: TrafficCounters) {
-    this.#server = server;
-    const nobody = { layer: 'mqtt', clientId: '', user: new UserTraffic(null) } as const;
-    this.unnamed = new ClientTraffic(nobody, server, new AddressSlots());
-  }
 
   /** Returns null if the client has not been connected lately. */
   of(layer: Layer, clientId: string): ClientTraffic | null {
@@ -51,10 +43,10 @@ export class TrafficTable {
   connected(layer: Layer, clientId: string, userName: string | null): ClientTraffic {
     let client = this.of(layer, clientId);
     if (client?.user.name !== userName) {
-      const user = this.#users.get(userName) ?? new UserTraffic(userName);
+      const user = this.#users.get(userName) ?? newUserTraffic(userName);
       this.#users.set(userName, user);
       user.clients += 1;
-      client = new ClientTraffic({ layer, clientId, user }, this.#server, this.#slots);
+      client = new ClientTraffic(layer, clientId, user, this.#slots);
       this.#clients[layer].set(clientId, client);
     }
     this.#left.delete(client);
@@ -67,7 +59,8 @@ export class TrafficTable {
     if (client === this.unnamed) return;
     client.user.connections -= 1;
     if ((client.connections -= 1) > 0) return;
-    if (client.isUnused || client.clientId.length > ID_LENGTH_MAX) return this.#forget(client);
+    if ((client.in ?? client.out) === null || client.clientId.length > ID_LENGTH_MAX)
+      return this.#forget(client);
     this.#left.set(client, now);
     if (this.#left.size <= LEFT_CLIENTS_MAX) return;
     const [first = client] = this.#left.keys();
