@@ -29,7 +29,7 @@ const ROUTES: Readonly<Record<string, readonly [bend: number, words: number]>> =
   'PASSIVE_SYNC WAITING': [20, 0.45],
   'ACTIVE_SYNC ACTIVE': [-30, 0.5],
   'ACTIVE_SYNC STANDALONE': [45, 0.32],
-  'STANDALONE ACTIVE_SYNC': [60, 0.25],
+  'STANDALONE ACTIVE_SYNC': [60, 0.37],
   'ACTIVE STANDALONE': [-90, 0.7],
   'ACTIVE ACTIVE': [0, 0.5],
   'PASSIVE_SYNC PASSIVE': [20, 0.5],

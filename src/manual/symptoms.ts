@@ -45,7 +45,7 @@ const SYNONYMS = `
 
 /** By the section that helps. A phrase fits a search that has all its words, in any order. */
 export const SYMPTOMS: Readonly<Record<string, string>> = {
-  'operate/recovery#one-server-is-down':
+  'operate/status#the-standby-is-down':
     'standby down, standby lost, standby not respond, standby not running, standby not start, standby not connect, active down, active not respond, one server down, other server down, other server not respond, alone, standalone, not protected, not redundancy, failover happened, after failover, fail back, failback',
   emergency:
     'down, both down, both server down, server down, not active, not active server, server not respond, not respond, not working, not service, client not connect, not connect, connect refuse, connect timeout, power cut, power down, blackout',
@@ -70,7 +70,8 @@ export const SYMPTOMS: Readonly<Record<string, string>> = {
   'operate/recovery#automatic-switchover':
     'unexpected failover, unexpected switchover, keep switch, keep failover, role swap',
   'operate/status#conditions-of-protected': 'risk',
-  'operate/status#pair-status': 'sync up, which server active, who active',
+  'operate/status#the-standby-is-catching-up': 'sync up, standby sync up, sync up long',
+  'operate/status#pair-status': 'which server active, who active',
   'operate/replace#if-the-witness-fails': 'witness down, witness lost, witness not respond',
   'operate/replace#replace-a-machine':
     'replace server, replace standby, replace active, hardware down, disk down, new hardware',

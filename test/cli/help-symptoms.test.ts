@@ -10,7 +10,7 @@ const manual = new Manual(await readManual(projectDirectory, { readdir, readFile
 const search = new ManualSearch(manual);
 
 const SEARCHES = {
-  'one-server-is-down':
+  'the-standby-is-down':
     "standby down|the secondary is offline|Standby is dead|primary crashed|master died|slave not responding|one node is down|ALONE|other server unreachable|standby won't start|stanby down|passive node stopped|pair is not protected",
   emergency:
     "broker down|both servers down|everything is down|no server active|clients can't connect|devices cannot connect|connection refused|outage|NO ANSWER|nothing works|cluster is dead|power outage",
@@ -24,6 +24,7 @@ const SEARCHES = {
   'full-disks': 'disk full|no space left on device|out of disk space|ENOSPC|disk is almost full',
   'a-backlog-is-full': 'queue full|producers are blocked|cannot publish',
   'if-the-line-is-slow-or-half-broken': 'replication lag|standby out of sync|network partition|cable cut',
+  'the-standby-is-catching-up': 'CATCHING UP',
   'conditions-of-protected': 'AT RISK',
   'if-the-witness-fails': 'witness down|quorum lost|gateway unreachable',
   'why-a-queue-is-not-moving':

@@ -117,6 +117,12 @@ test('the busiest client of each protocol is one look away, and the rates outlas
   await open(page, 'Topics');
   await page.getByRole('cell', { name: /^openwire-1.*stomp-1.*amqp-1.*and 1 more/ }).waitFor();
   await inspect(page, 'topics');
+  await open(page, 'plant.oven');
+  await page
+    .locator('.sheet', { hasText: 'Busiest senders' })
+    .getByRole('row', { name: /^mqtt one.*3 messages/ })
+    .waitFor();
+  await inspect(page, 'topic');
   expect(await lockstep('clients top --sort total-in')).toMatch(
     /^client .*\nopenwire-1 .* OpenWire .* 400 .*\nstomp-1 .*\namqp-1 .*\n'mqtt {2}one' .*\n\nuser .*\n\(anonymous\) +4 /,
   );
@@ -190,10 +196,12 @@ async function readManual(page: Page): Promise<void> {
       .toBeLessThan(3);
   await search.pressSequentially('standby down');
   await page.waitForTimeout(2000);
-  await page.locator('.manual a').first().filter({ hasText: 'One server is down' }).waitFor();
+  await page.locator('.manual a').first().filter({ hasText: 'The standby is down' }).waitFor();
   await inspect(page, 'search');
   await page.locator('.manual a').first().click();
-  await isAtTop('One server is down');
+  await isAtTop('The standby is down');
+  await open(page, 'test the line');
+  await page.getByRole('heading', { name: 'Faults and recovery' }).waitFor();
   for (let round = 0; round < 2; round += 1) {
     await page.getByRole('link', { name: 'switchover', exact: true }).first().click();
     await isAtTop('Automatic switchover');

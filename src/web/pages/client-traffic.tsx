@@ -5,6 +5,7 @@ import { rateText } from '../../core/verdict/index.ts';
 import { get } from '../api.ts';
 import { Card, DataTable, NameText, type TableColumn } from '../components/index.ts';
 import { countText, sizeText } from '../format.ts';
+import { clientAddress } from '../item-link.tsx';
 import type { ResponseTo } from '../responses.ts';
 import { usePolling } from '../use-polling.ts';
 
@@ -71,7 +72,34 @@ export const SentToCard = ({
   </Card>
 );
 
-const USERS_SHOWN = 5;
+const ROWS_SHOWN = 5;
+
+const SENDER_COLUMNS: readonly TableColumn<ResponseTo<'GET /clients'>['clients'][number]>[] = [
+  {
+    name: 'client',
+    cell: (row) => (
+      <a href={clientAddress(row)}>
+        <NameText name={row.clientId} />
+      </a>
+    ),
+  },
+  ...TRAFFIC_COLUMNS.slice(0, 1),
+];
+
+/** Null while no client is known to send to the topic, or below it. */
+export function SendersCard({ topic }: Readonly<{ topic: string }>): JSX.Element | null {
+  const { data, isStale } = usePolling(topic, () => get('/clients', { topic: `${topic}/#`, on: 'active' }));
+  // A server of the last release ignores the topic, and has no traffic.
+  const rows = data?.clients.filter(({ traffic }) => traffic !== undefined).slice(0, ROWS_SHOWN) ?? [];
+  if (rows.length === 0) return null;
+  return (
+    <Card title="Busiest senders" aside="to this topic and those below it" isStale={isStale}>
+      <div class="plain-rows">
+        <DataTable columns={SENDER_COLUMNS} rows={rows} keyOf={clientAddress} />
+      </div>
+    </Card>
+  );
+}
 
 const USER_COLUMNS: readonly TableColumn<ResponseTo<'GET /user-traffic'>['users'][number]>[] = [
   {
@@ -91,7 +119,7 @@ export function BusiestUsersCard({
     get('/user-traffic', { sort, search, on: 'active' }),
   );
   if (data === null || data.matches === 0) return null;
-  const rows = data.users.slice(0, USERS_SHOWN);
+  const rows = data.users.slice(0, ROWS_SHOWN);
   const shown = rows.length < data.matches ? `${rows.length} of ${countText(data.matches)}, ` : '';
   return (
     <Card title="Busiest users" aside={`${shown}who ${TRAFFIC_ORDERS[sort]}`} isStale={isStale}>

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import { Card, PageTitle, TwoColumns } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
+import { SendersCard } from './client-traffic.tsx';
 import { PublishCard } from './topics/publish.tsx';
 import { useRetainedLevel } from './topics/retained-level.ts';
 import { RetainedTopicCard } from './topics/retained-topic.tsx';
@@ -27,7 +28,7 @@ function Topics(): JSX.Element {
   return (
     <>
       <PageTitle title="Topics" aside="The event log records what you browse, watch, publish and delete." />
-      {tree.topic === null ? <UsedTopicsCard /> : null}
+      {tree.topic === null ? <UsedTopicsCard /> : <SendersCard key={tree.topic} topic={tree.topic} />}
       <TwoColumns>
         <RetainedTreeCard tree={tree} />
         <RetainedTopicCard tree={tree} />

@@ -32,7 +32,7 @@ export function QueueNote({
       <div class="stack">
         {stall && (
           <p class="cause">
-            <b>{asSentence(stall.why)}</b>{' '}
+            <b>{asSentence(stall.why)} </b>
             {stall.cause === 'paused' ? 'To continue, resume the queue.' : asSentence(stall.todo)}
           </p>
         )}

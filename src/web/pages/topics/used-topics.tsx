@@ -17,11 +17,17 @@ type User = Topic['subscribers']['first'][number];
 
 const KINDS = { subscription: 'durable subscription', queue: 'queue', forward: 'forward' } as const;
 
+const isFilter = (topic: string): boolean => /[+#]/.test(topic);
+
 const COLUMNS: readonly TableColumn<Topic>[] = [
   { name: 'topic', cell: (topic) => <TopicName {...topic} /> },
   { name: 'subscribers', kind: 'named', cell: ({ subscribers }) => <Users {...subscribers} none="none" /> },
   { name: 'producers', kind: 'named', cell: ({ producers }) => <Users {...producers} none="none known" /> },
-  { name: 'busiest senders', kind: 'named', cell: ({ senders }) => <Senders {...senders} /> },
+  {
+    name: 'busiest senders',
+    kind: 'named',
+    cell: ({ filter, senders }) => (isFilter(filter) ? null : <Senders {...senders} />),
+  },
 ];
 
 export function UsedTopicsCard(): JSX.Element {
@@ -54,7 +60,7 @@ export function UsedTopicsCard(): JSX.Element {
 
 const TopicName = ({ filter, name }: Topic): JSX.Element => (
   <>
-    {/[+#]/.test(filter) ? (
+    {isFilter(filter) ? (
       <NameText name={name} />
     ) : (
       <a href={topicLink(filter)}>
