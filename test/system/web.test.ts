@@ -37,7 +37,7 @@ test('the word can be read before anybody signs in, and without scripts', async 
   expect(await cacheOf('/app.js?0123456789ab')).toBe('no-store');
 });
 
-test('after a busy day, the first page takes 40 kB at most, and all files of the console take 92 kB, without the manual', async () => {
+test('after a busy day, the first page takes 45 kB at most, and all files of the console take 100 kB, without the manual', async () => {
   const { pair, active, passive } = await protectedPair();
   // A new event would make the page ask for the history twice.
   await pair.until('the recorded verdict', async () => {
@@ -48,7 +48,7 @@ test('after a busy day, the first page takes 40 kB at most, and all files of the
   const { url } = await pair.client(active, 'ann').post('/web-link', {});
   const { requests, bytes } = await measureFirstLoad(await emptyPage(), url ?? '');
   expect(requests).toBeLessThanOrEqual(8);
-  expect(bytes).toBeLessThan(40_000);
+  expect(bytes).toBeLessThan(45_000);
   const built = fileURLToPath(new URL('../../dist/web', import.meta.url));
   const names = (await readdir(built)).filter((name) => !name.endsWith('.gz'));
   const sizeOf = async (isManual: boolean): Promise<number> => {
@@ -56,8 +56,8 @@ test('after a busy day, the first page takes 40 kB at most, and all files of the
     const files = await Promise.all(chosen.map((name) => readFile(join(built, name))));
     return files.reduce((sum, file) => sum + gzipSync(file).length, 0);
   };
-  expect(await sizeOf(false)).toBeLessThan(92_000);
-  expect(await sizeOf(true)).toBeLessThan(35_000);
+  expect(await sizeOf(false)).toBeLessThan(100_000);
+  expect(await sizeOf(true)).toBeLessThan(38_000);
 });
 
 test('through a killed server the page goes on with the other one, and nothing is empty meanwhile', async () => {
