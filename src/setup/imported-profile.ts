@@ -58,12 +58,16 @@ export function importedProfileText(
 }
 
 /** Returns true if anonymous clients could reach the other broker only from its own machine. The pair may have further listeners. */
-const isForLoopback = ({ listeners, further, sections }: ImportedBroker): boolean =>
+const isForLoopback = ({ listeners, further, sections }: Omit<ImportedBroker, 'access'>): boolean =>
   sections['access']?.['anonymous'] === 'allow' &&
   [...Object.values(listeners), ...Object.values(further)].every(
     ({ enabled, host, proxyProtocol }) =>
       enabled === false || (isLoopbackHost(host) && proxyProtocol === undefined),
   );
+
+/** Returns the `access.anonymous` of the new profiles. */
+export const anonymousAccessOf = (imported: Omit<ImportedBroker, 'access'>): string =>
+  isForLoopback(imported) ? 'loopback' : String(imported.sections['access']?.['anonymous']);
 
 function sectionOf(values: ProfileValues, name: string): ProfileValues {
   const section = values[name];

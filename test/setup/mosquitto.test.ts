@@ -384,6 +384,17 @@ test('where no passwords were checked, the names of the rules are users without 
   expect(notes.join('\n')).toMatch(/did not check passwords/);
 });
 
+test('without passwords and users, a note says that a client with a name gets the rules of anonymous clients', async () => {
+  const { access, notes } = await taken({
+    'mosquitto.conf': `${OPEN}acl_file DIR/acl\n`,
+    acl: 'topic read news/#\npattern write up/%u\n',
+  });
+  expect([access.users, notes]).toEqual([
+    [],
+    [expect.stringContaining('gets the rules of anonymous clients')],
+  ]);
+});
+
 test('of two bounds for one thing the smaller one counts', async () => {
   const { sections } = await taken({
     'mosquitto.conf': 'listener 1883\nmax_packet_size 20000\nmessage_size_limit 0\n',

@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import {
+  profileSizeText,
   JMS_PROTOCOLS,
   errorText,
   pluralText,
@@ -9,7 +10,7 @@ import {
   shellQuote,
   type ServerName,
 } from '../../base/index.ts';
-import { readTextFile, parseYaml, put } from '../../profile/index.ts';
+import { readTextFile, parseYaml, put, type Profile } from '../../profile/index.ts';
 import {
   accessText,
   setupErrors,
@@ -45,11 +46,12 @@ export function addImportCommand(program: Command): void {
 }
 
 async function fromActiveMq(conf: string, options: ImportOptions): Promise<void> {
-  const { tls } = await savedProfileOf('primary', { ...options, set: [] });
+  const profile = await savedProfileOf('primary', { ...options, set: [] });
   const directory = resolve(options.directory);
   const { files, moveFile, report, ...imported } = await importActiveMq(resolve(conf), {
     directory,
-    hasCertificate: tls.certificateFile !== '',
+    hasCertificate: profile.tls.certificateFile !== '',
+    profile,
     environment: process.env,
   });
   const reportFile = { path: join(directory, 'report.txt'), text: report.whole };
@@ -69,27 +71,26 @@ async function fromActiveMq(conf: string, options: ImportOptions): Promise<void>
 }
 
 /** What applies if the import has not set this key of the section mqtt. */
-const MOSQUITTO_DEFAULTS = {
-  packetSizeMax:
-    'Mosquitto accepted messages of any size. The pair accepts up to 1 MiB; to change this, set mqtt.packetSizeMax.',
-  queueWhenFull:
-    "The file sets no limit for a client's queue, so the import has added none. By default, the pair keeps queued messages on its disks, and refuses new ones when they are full.",
-};
+const mosquittoDefaults = ({ packetSizeMax, queueWhenFull }: Profile['mqtt']) => ({
+  packetSizeMax: `Mosquitto accepted messages of any size. The pair accepts up to ${profileSizeText(packetSizeMax)}; to change this, set mqtt.packetSizeMax.`,
+  queueWhenFull: `The file sets no limit for a client's queue, so the import has added none. The pair keeps queued messages on its disks, and ${queueWhenFull === 'refuse' ? 'refuses new ones' : 'drops the oldest ones'} when there is no space.`,
+});
 
 async function fromMosquitto(conf: string, options: ImportOptions): Promise<void> {
   const imported = await importMosquittoConf(resolve(conf)).catch((error: unknown) => {
     throw new SetupError('LS_SETUP_MOSQUITTO', setupErrors.LS_SETUP_MOSQUITTO(errorText(error)));
   });
+  const { mqtt } = await savedProfileOf('primary', { ...options, set: [] });
   await writeImport(imported, options, {
     broker: 'Mosquitto',
     conf,
     files: [],
     notes: imported.notes.map(({ where, text }) => `${where}: ${text}`),
     remarks: [
-      ...Object.entries(MOSQUITTO_DEFAULTS).flatMap(([key, text]) =>
+      ...Object.entries(mosquittoDefaults(mqtt)).flatMap(([key, text]) =>
         imported.sections['mqtt']?.[key] === undefined ? [text] : [],
       ),
-      ...(imported.access.rules.length > 0
+      ...(imported.access.rules.length > 0 && mqtt.whenDenied === 'disconnect'
         ? [
             'Mosquitto acknowledged and dropped the messages of MQTT 3.1.1 that its rules denied. The pair disconnects such a client, which keeps the message; to change this, set mqtt.whenDenied to drop.',
           ]

@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { profileOptions } from '../../profile/index.ts';
+import { anonymousAccessOf } from '../imported-profile.ts';
 import type { ImportedBroker } from '../imported.ts';
 import { importAuthorization } from './authorization.ts';
 import { ConfDirectory } from './conf-directory.ts';
@@ -38,14 +39,15 @@ export async function importActiveMq(path: string, request: ImportRequest): Prom
   const { hasPlainListener, listeners, further, protocols } = connectors;
   if (logins.hasDirectory && hasPlainListener) context.set('ldap', { loginsWithoutTls: 'allow' });
   const topics = await importDestinations(context);
-  const access = importAuthorization(context, logins, guards, topics);
+  const { access, permissions } = importAuthorization(context, logins, guards, topics);
   importPolicies(context);
   importSettingPlugins(context);
   importBroker(context);
   importPairLimits(context, protocols.has('mqtt'));
   await importNetworkConnectors(context);
-  const moveFile = importMoveNeeds(context, connectors, access.rules);
+  const moveFile = importMoveNeeds(context, connectors, permissions);
   context.set('access', { withoutRules: access.rules.length > 0 ? 'deny' : 'allow' });
+  logins.reportAnonymous(anonymousAccessOf({ listeners, further, sections: context.sections }));
   for (const root of roots) accountForRest(root);
   return {
     listeners,
@@ -91,11 +93,14 @@ function importBroker(context: ImportContext): void {
     context.set('mqtt', { sessionExpiryMax: seconds });
     context.set('durableSubscriptions', { deleteAfter: seconds });
   }
+  const expires =
+    context.limitOf('durableSubscriptions', 'deleteAfter') > 0 ||
+    context.limitOf('mqtt', 'sessionExpiryMax') < profileOptions.mqtt.sessionExpiryMax.default;
   broker.note(
-    offlineMs > 0 ? 'loss' : 'translated',
+    expires ? 'loss' : 'translated',
     'offlineDurableSubscriberTimeout',
-    offlineMs > 0
-      ? 'a subscriber that stays away longer loses its subscription with its messages (durableSubscriptions.deleteAfter, mqtt.sessionExpiryMax)'
+    expires
+      ? 'a subscriber that stays away too long loses its subscription with its messages (durableSubscriptions.deleteAfter, mqtt.sessionExpiryMax)'
       : 'durable subscriptions stay until they are deleted',
   );
   if (broker.flag('schedulerSupport') === true)
@@ -106,7 +111,7 @@ function importBroker(context: ImportContext): void {
     );
   else
     broker.note(
-      'differs',
+      'common',
       'schedulerSupport',
       'ActiveMQ ignored AMQ_SCHEDULED_DELAY, but the pair delays such messages. Remove the property from programs that should not wait',
     );
@@ -114,7 +119,7 @@ function importBroker(context: ImportContext): void {
     broker.note('unneeded', 'advisorySupport', 'the pair has no advisory topics either');
   else
     broker.note(
-      'differs',
+      'common',
       'advisorySupport',
       'the pair refuses consumers of advisory topics. Use its metrics or API (docs/operate/monitoring.md)',
     );

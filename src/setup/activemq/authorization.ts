@@ -47,12 +47,21 @@ type Holder = Pick<Rule, 'who' | 'isGroup'>;
 /** An element that may control access in an unknown way, or its attribute that refers to one. */
 export type Guard = Readonly<{ element: Element; attribute?: string }>;
 
+/** What one login may do in ActiveMQ. `who`: for a sentence. */
+export type UserRights = Readonly<{
+  who: string;
+  patterns: (right: 'read' | 'write' | 'admin', kind: Destination['kind']) => string[];
+}>;
+
+/** `open`: ActiveMQ checks no permissions. `unknown`: they are kept where the import can't read them. */
+export type Permissions = readonly UserRights[] | 'open' | 'unknown';
+
 export function importAuthorization(
   context: ImportContext,
   logins: ImportedLogins,
   guards: readonly Guard[],
   { topics, forwardOnly }: KnownDestinations,
-): AccessFile {
+): Readonly<{ access: AccessFile; permissions: Permissions }> {
   const [plugin, ...further] = context.plugins('authorizationPlugin');
   const [map] = plugin?.use().all('map', 'authorizationMap') ?? [];
   const unread = [...further, ...(plugin !== undefined && map === undefined ? [plugin] : [])];
@@ -88,7 +97,7 @@ export function importAuthorization(
     unknown.length > 0
       ? ['#', `${FAMILY_PREFIX}*`, TEMPORARY].map((filter) => ({ ...DENY_ALL, filter }))
       : [];
-  return {
+  const access = {
     users: logins.accounts.map(({ name, password }) => ({ name, password })),
     members: logins.accounts.flatMap(({ name, groups }) =>
       groups.filter((group) => holders.isGroup(group)).map((group) => ({ name, group })),
@@ -97,6 +106,8 @@ export function importAuthorization(
     rules:
       map !== undefined && rules.size + denied.length === 0 ? [DENY_ALL] : [...rules.values(), ...denied],
   };
+  if (map === undefined) return { access, permissions: plugin === undefined ? 'open' : 'unknown' };
+  return { access, permissions: holders.userRights() };
 }
 
 function entryOf(
@@ -162,13 +173,27 @@ class Holders {
 
   /** Returns the names in rules of the known accounts that a name in an entry stands for. */
   members(name: string, principal: Entry['principal']): string[] {
-    const isMeant = (account: Account): boolean => {
-      if (name === '*') return account.isPrincipal || account.groups.length > 0;
-      return principal === 'group'
-        ? account.groups.includes(name)
-        : account.isPrincipal && account.name === name;
-    };
-    return this.#accounts.filter(([, account]) => isMeant(account)).map(([who]) => who);
+    return this.#accounts.filter(([, account]) => isMeant(account, name, principal)).map(([who]) => who);
+  }
+
+  /** An account of the directory comes last. It may be in any group, so it has whatever an entry allows. */
+  userRights(): UserRights[] {
+    const rightsOf = (who: string, has: (name: string, entry: Entry) => boolean): UserRights => ({
+      who,
+      patterns: (right, kind) =>
+        this.#entries
+          .filter((entry) => entry[right].some((name) => has(name, entry)))
+          .flatMap(({ patterns }) => patterns.flatMap((one) => (one.kind === kind ? [one.name] : []))),
+    });
+    const { anonymous, hasDirectory } = this.#logins;
+    return [
+      ...this.#accounts.map(([who, account]) =>
+        rightsOf(account === anonymous ? 'an anonymous client' : who, (name, { principal }) =>
+          isMeant(account, name, principal),
+        ),
+      ),
+      ...(hasDirectory ? [rightsOf('an account of the directory with these rights', () => true)] : []),
+    ];
   }
 
   of(name: string, { principal, element }: Entry): Holder[] {
@@ -236,6 +261,12 @@ class Holders {
         );
       });
   }
+}
+
+/** Returns true if a name in an entry stands for this account. */
+function isMeant(account: Account, name: string, principal: Entry['principal']): boolean {
+  if (name === '*') return account.isPrincipal || account.groups.length > 0;
+  return principal === 'group' ? account.groups.includes(name) : account.isPrincipal && account.name === name;
 }
 
 const isAdvisory = ({ kind, name }: Destination): boolean =>

@@ -11,6 +11,15 @@ type StoreName = 'keyStore' | 'trustStore';
 const sslContextOf = ({ broker }: ImportContext): Element | undefined =>
   broker.all('sslContext', 'sslContext')[0];
 
+type Notes = Pick<Element, 'note'>;
+
+/** Without an `sslContext`, a note is about one of Java's properties, and no attribute. */
+const notesOf = (context: ImportContext): Notes =>
+  sslContextOf(context) ?? {
+    note: (outcome, name, text) =>
+      context.conf.report.add(outcome, context.broker, `javax.net.ssl.${name}: ${text}`),
+  };
+
 /** Rejects with the reason, as a clause. Without an `sslContext`, Java's own properties name the stores. */
 async function entriesOf(context: ImportContext, name: StoreName): Promise<KeyStoreEntry[]> {
   const { conf, request } = context;
@@ -38,7 +47,7 @@ const isExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo)
 const endOf = ({ validTo }: X509Certificate): string => dateText(Date.parse(validTo));
 
 function reportExpired(
-  element: Element,
+  element: Notes,
   name: StoreName,
   certificates: readonly X509Certificate[],
   effect: string,
@@ -53,7 +62,7 @@ function reportExpired(
 
 /** Returns false if TLS listeners would have no certificate. */
 export async function importKeyStore(context: ImportContext): Promise<boolean> {
-  const element = sslContextOf(context) ?? context.broker;
+  const element = notesOf(context);
   const { hasCertificate } = context.request;
   try {
     const [entry, ...others] = (await entriesOf(context, 'keyStore')).filter(({ key }) => key !== null);
@@ -97,8 +106,8 @@ export async function importKeyStore(context: ImportContext): Promise<boolean> {
 
 /** Returns false if client certificates can't be checked. */
 export async function importTrustStore(context: ImportContext): Promise<boolean> {
-  const element = sslContextOf(context) ?? context.broker;
-  if (element.peek('crlPath') !== undefined) {
+  const element = notesOf(context);
+  if (sslContextOf(context)?.peek('crlPath') !== undefined) {
     element.note(
       'rights',
       'crlPath',

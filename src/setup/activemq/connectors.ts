@@ -233,10 +233,10 @@ function importLimits(context: ImportContext, connectors: readonly Connector[]):
     context.set('mqtt', { connectionsMax: Math.min(connections, mqtt.connectionsMax.max) });
   const [first] = connectors;
   first?.element.remark(
-    'common',
+    connections === Infinity ? 'common' : 'differs',
     connections === Infinity
       ? 'a connector had no maximumConnections, but the pair has a limit for all listeners together. See mqtt.connectionsMax'
-      : `maximumConnections of the connectors became one limit for all listeners together, mqtt.connectionsMax: ${connections}`,
+      : `maximumConnections of the connectors became one limit for all listeners together, mqtt.connectionsMax: ${context.limitOf('mqtt', 'connectionsMax')}`,
   );
   for (const [section, key, option] of [
     ['amqp', 'messageSizeMax', amqp.messageSizeMax],

@@ -100,11 +100,7 @@ export class Element {
   note(outcome: Outcome, attribute: string, text: string): void {
     const isDefault = this.#take(attribute) === undefined;
     const subject = isDefault ? `${attribute} (ActiveMQ's default)` : attribute;
-    this.#conf.report.add(
-      isDefault && outcome === 'differs' && this.name === 'broker' ? 'common' : outcome,
-      this.at(attribute),
-      `${subject}: ${text}`,
-    );
+    this.#conf.report.add(outcome, this.at(attribute), `${subject}: ${text}`);
   }
 
   /** Adds a note about the element. */

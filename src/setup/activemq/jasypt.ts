@@ -1,4 +1,4 @@
-/** Decrypts Jasypt's values: a salt, an initialisation vector if the encryptor makes one, and the text. Source: RFC 8018 §6. */
+/** Decrypts Jasypt's values: a salt, an initialisation vector if the encryptor makes one, and the text. Source: RFC 8018 §6; RFC 7292 §B.2. */
 import { createDecipheriv, createHash, pbkdf2Sync, type Decipher } from 'node:crypto';
 import { isUtf8 } from '../../base/index.ts';
 
@@ -11,7 +11,8 @@ export const DEFAULT_ENCRYPTOR: Encryptor = {
   hasIv: false,
 };
 
-export const ALGORITHMS_TEXT = 'PBEWithMD5AndDES, PBEWithMD5AndTripleDES or PBEWithHmacSHA…AndAES_…';
+export const ALGORITHMS_TEXT =
+  'PBEWithMD5AndDES, PBEWithMD5AndTripleDES, PBEWithSHA1AndDESede or PBEWithHmacSHA…AndAES_…';
 
 const ROUNDS_MAX = 1_000_000;
 const [DES_BLOCK, AES_BLOCK] = [8, 16] as const;
@@ -53,6 +54,11 @@ function desSecret(salt: Buffer, { password, algorithm, rounds }: Encryptor): Bu
       digest = createHash('md5').update(digest).update(eachRound).digest();
     return digest;
   };
+  if (/^PBEWithSHA1AndDESede$/i.test(algorithm))
+    return Buffer.concat([
+      pkcs12Bytes('key', 24, salt, password, rounds),
+      pkcs12Bytes('vector', DES_BLOCK, salt, password, rounds),
+    ]);
   if (/^PBEWithMD5AndTripleDES$/i.test(algorithm))
     return Buffer.concat([hashed(salt.subarray(0, 4), password), hashed(salt.subarray(4), password)]);
   if (!/^PBEWithMD5AndDES$/i.test(algorithm)) return null;
@@ -60,4 +66,36 @@ function desSecret(salt: Buffer, { password, algorithm, rounds }: Encryptor): Bu
   // OpenSSL 3 has no DES, but Triple DES with three equal keys is the same.
   const key = digest.subarray(0, DES_BLOCK);
   return Buffer.concat([key, key, digest]);
+}
+
+const SHA1_BLOCK = 64;
+const PURPOSES = { key: 1, vector: 2 } as const;
+
+/** Repeats the bytes until they fill whole blocks. */
+const inBlocks = (bytes: Buffer): Buffer =>
+  Buffer.alloc(Math.ceil(bytes.length / SHA1_BLOCK) * SHA1_BLOCK, bytes);
+
+/** The key derivation of PKCS #12, with SHA-1. */
+function pkcs12Bytes(
+  purpose: keyof typeof PURPOSES,
+  length: number,
+  salt: Buffer,
+  password: string,
+  rounds: number,
+): Buffer {
+  const input = Buffer.concat([inBlocks(salt), inBlocks(Buffer.from(`${password}\0`, 'utf16le').swap16())]);
+  let found = Buffer.alloc(0);
+  while (found.length < length) {
+    let digest: Buffer = Buffer.concat([Buffer.alloc(SHA1_BLOCK, PURPOSES[purpose]), input]);
+    for (let round = 0; round < rounds; round += 1) digest = createHash('sha1').update(digest).digest();
+    found = Buffer.concat([found, digest]);
+    // Each block of the input is a big-endian number, to which the repeated digest and 1 are added.
+    const addend = inBlocks(digest);
+    for (let start = 0; start < input.length; start += SHA1_BLOCK)
+      for (let at = SHA1_BLOCK - 1, carry = 1; at >= 0; at -= 1, carry >>= 8) {
+        carry += input.readUInt8(start + at) + addend.readUInt8(at);
+        input.writeUInt8(carry & 0xff, start + at);
+      }
+  }
+  return found.subarray(0, length);
 }

@@ -217,7 +217,7 @@ export const ATTRIBUTES: readonly Row[] = [
   [
     'differs',
     'expiration',
-    "dead letters don't expire. To limit them, give their queue messagesMax and whenFull: dropOldest in queueSettings",
+    "dead letters don't expire. To limit them, give their queue messagesMax and whenFull: dropOldest in queueSettings. That also drops the dead letters of all queues that share it",
   ],
   [
     'differs',

@@ -6,7 +6,7 @@ import { countText, LIMITS, profileSizeText } from '../../base/index.ts';
 import { profileOptions } from '../../profile/index.ts';
 import type { ImportContext } from './context.ts';
 
-const { amqp, autoQueues, mqtt } = profileOptions;
+const { amqp, autoQueues } = profileOptions;
 
 /** Each gets its highest value. */
 export const RAISED_LIMITS = [
@@ -17,7 +17,11 @@ export const RAISED_LIMITS = [
 ] as const;
 
 /** `limits`: keys of the profile or of `LIMITS`. `isForMqtt`: only clients of MQTT meet them. */
-type Row = Readonly<{ limits: readonly string[]; text: string; isForMqtt?: true }>;
+type Row = Readonly<{
+  limits: readonly string[];
+  text: (context: ImportContext) => string;
+  isForMqtt?: true;
+}>;
 
 const size = profileSizeText;
 
@@ -29,19 +33,23 @@ export const REPORTED_LIMITS: readonly Row[] = [
       'copiesPerTransaction',
       'rejectedBytesPerTransaction',
     ],
-    text: `a transaction is rolled back above ${countText(amqp.transactionMessagesMax.max)} messages, ${size(amqp.transactionSizeMax.default)}, ${countText(LIMITS.copiesPerTransaction)} copies for subscribers or ${size(LIMITS.rejectedBytesPerTransaction)} of rejected messages, after amqp.transactionTimeout, and if all together exceed amqp.unfinishedSizeMax. Let large batches commit more often`,
+    text: (pair) =>
+      `a transaction is rolled back above ${countText(amqp.transactionMessagesMax.max)} messages, ${size(pair.limitOf('amqp', 'transactionSizeMax'))}, ${countText(LIMITS.copiesPerTransaction)} copies for subscribers or ${size(LIMITS.rejectedBytesPerTransaction)} of rejected messages, after amqp.transactionTimeout, and if all together exceed amqp.unfinishedSizeMax. Let large batches commit more often`,
   },
   {
     limits: ['xaBranches', 'xaBranchesBytes', 'xidBytes'],
-    text: `an XA branch is rolled back if ${countText(LIMITS.xaBranches)} others or ${size(LIMITS.xaBranchesBytes)} are prepared, or if its XID has more than ${LIMITS.xidBytes} bytes`,
+    text: () =>
+      `an XA branch is rolled back if ${countText(LIMITS.xaBranches)} others or ${size(LIMITS.xaBranchesBytes)} are prepared, or if its XID has more than ${LIMITS.xidBytes} bytes`,
   },
   {
     limits: ['amqp.sessionsMax', 'amqp.linksMax', 'mqtt.subscriptionsMax', 'mqtt.connectionRateMax'],
-    text: `a connection may have ${countText(amqp.sessionsMax.default)} sessions (amqp.sessionsMax) with ${countText(amqp.linksMax.default)} producers each (amqp.linksMax), and ${countText(mqtt.subscriptionsMax.default)} consumers (mqtt.subscriptionsMax). One address may open ${countText(mqtt.connectionRateMax.default)} connections per second (mqtt.connectionRateMax)`,
+    text: (pair) =>
+      `a connection may have ${countText(pair.limitOf('amqp', 'sessionsMax'))} sessions (amqp.sessionsMax) with ${countText(pair.limitOf('amqp', 'linksMax'))} producers each (amqp.linksMax), and ${countText(pair.limitOf('mqtt', 'subscriptionsMax'))} consumers (mqtt.subscriptionsMax). One address may open ${countText(pair.limitOf('mqtt', 'connectionRateMax'))} connections per second (mqtt.connectionRateMax)`,
   },
   {
     limits: ['autoQueues.temporaryPerUserMax', 'autoQueues.temporaryPerUserSizeMax', 'memory.sizeMax'],
-    text: `one user may have half of all temporary queues, with ${size(autoQueues.temporaryPerUserSizeMax.default)} of messages. New queues and subscriptions are also refused when the memory is short (docs/reference/limits.md#size-a-machine)`,
+    text: (pair) =>
+      `one user may have a share of all temporary queues (autoQueues.temporaryPerUserMax), with ${size(pair.limitOf('autoQueues', 'temporaryPerUserSizeMax'))} of messages. New queues and subscriptions are also refused when the memory is short (docs/reference/limits.md#size-a-machine)`,
   },
   {
     limits: [
@@ -53,20 +61,24 @@ export const REPORTED_LIMITS: readonly Row[] = [
       'mqtt.topicSizeMax',
       'mqtt.topicLevelsMax',
     ],
-    text: `these are refused: a queue's name of more than ${LIMITS.queueNameLength} characters, a client ID or a message group of more than ${LIMITS.jmsClientIdLength}, a subscription's name of more than ${countText(LIMITS.subscriptionNameLength)}, a topic above mqtt.topicSizeMax or mqtt.topicLevelsMax, and more than ${size(LIMITS.messageHeadBytes)} of properties`,
+    text: () =>
+      `these are refused: a queue's name of more than ${LIMITS.queueNameLength} characters, a client ID or a message group of more than ${LIMITS.jmsClientIdLength}, a subscription's name of more than ${countText(LIMITS.subscriptionNameLength)}, a topic above mqtt.topicSizeMax or mqtt.topicLevelsMax, and more than ${size(LIMITS.messageHeadBytes)} of properties`,
   },
   {
     limits: ['selectorBytes', 'selectorsBytes'],
-    text: `the selector of a topic's subscriber may have ${countText(LIMITS.selectorBytes)} bytes, and all selectors together ${countText(LIMITS.selectorsBytes)}`,
+    text: () =>
+      `the selector of a topic's subscriber may have ${countText(LIMITS.selectorBytes)} bytes, and all selectors together ${countText(LIMITS.selectorsBytes)}`,
   },
   {
     limits: ['mqtt.retainedMessagesMax', 'mqtt.retainedSizeMax', 'mqtt.retainedPerClientMax'],
-    text: `retained messages are refused above ${countText(mqtt.retainedMessagesMax.default)} or ${size(mqtt.retainedSizeMax.default)}, and above ${countText(mqtt.retainedPerClientMax.default)} from one client (mqtt.retained…Max)`,
+    text: (pair) =>
+      `retained messages are refused above ${countText(pair.limitOf('mqtt', 'retainedMessagesMax'))} or ${size(pair.limitOf('mqtt', 'retainedSizeMax'))}, and above ${countText(pair.limitOf('mqtt', 'retainedPerClientMax'))} from one client (mqtt.retained…Max)`,
     isForMqtt: true,
   },
   {
     limits: ['mqtt.queueMessagesMax', 'mqtt.queueSizeMax', 'mqtt.backlogSizeMax'],
-    text: `an MQTT session keeps its messages on the disk, and refuses further ones when it is full (mqtt.queue…Max). A subscriber that is ${size(mqtt.backlogSizeMax.default)} behind loses messages with QoS 0 (mqtt.backlogSizeMax)`,
+    text: (pair) =>
+      `an MQTT session keeps its messages on the disk, and ${pair.request.profile?.mqtt.queueWhenFull === 'dropOldest' ? 'drops the oldest ones' : 'refuses further ones'} when it is full (mqtt.queue…Max). A subscriber that is ${size(pair.limitOf('mqtt', 'backlogSizeMax'))} behind loses messages with QoS 0 (mqtt.backlogSizeMax)`,
     isForMqtt: true,
   },
 ];
@@ -81,5 +93,5 @@ export function importPairLimits(context: ImportContext, hasMqtt: boolean): void
     );
   }
   for (const { text, isForMqtt } of REPORTED_LIMITS)
-    if (hasMqtt || isForMqtt !== true) broker.remark('common', text);
+    if (hasMqtt || isForMqtt !== true) broker.remark('common', text(context));
 }

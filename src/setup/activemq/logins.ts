@@ -15,7 +15,13 @@ export const LOGIN_PLUGINS = [
 ];
 
 /** `anonymousName`: stands for the anonymous account in rules. `needsCertificates`: clients with TLS log in with theirs. */
-export type ImportedLogins = Logins & Readonly<{ anonymousName: string; needsCertificates: boolean }>;
+export type ImportedLogins = Logins &
+  Readonly<{
+    anonymousName: string;
+    needsCertificates: boolean;
+    /** Call this with the resulting `access.anonymous`, which depends on the connectors too. */
+    reportAnonymous: (value: string) => void;
+  }>;
 
 /** `isGuarded`: another plugin controls access, so a broker without logins was not open. */
 export async function importLogins(context: ImportContext, isGuarded: boolean): Promise<ImportedLogins> {
@@ -47,12 +53,16 @@ export async function importLogins(context: ImportContext, isGuarded: boolean): 
     anonymousName,
     passwordless: 'deny',
   });
-  if (isOpen)
-    broker.remark(
-      'rights',
-      'ActiveMQ had no logins, so the pair accepts every client with any name (access.anonymous: allow). Add no user until all programs have one: from the first user on, other names are refused',
-    );
-  else if (plugin === undefined)
+  const reportAnonymous = (value: string): void => {
+    if (plugin?.name === 'simpleAuthenticationPlugin')
+      plugin.note('translated', 'anonymousAccessAllowed', `access.anonymous: ${value}`);
+    if (isOpen)
+      broker.remark(
+        'rights',
+        `ActiveMQ had no logins, so the pair accepts every client ${value === 'loopback' ? 'of its own machine ' : ''}with any name (access.anonymous: ${value}). Add no user until all programs have one: from the first user on, other names are refused`,
+      );
+  };
+  if (plugin === undefined && !isOpen)
     broker.remark(
       'rights',
       isWhole || isGuarded
@@ -60,7 +70,7 @@ export async function importLogins(context: ImportContext, isGuarded: boolean): 
         : 'this file has neither logins nor the address of a connector, so both may be kept elsewhere, as with Amazon MQ. No client can connect yet. If yours log in, add them with lockstep user add. If not, set access.anonymous: allow',
     );
   const needsCertificates = plugin !== undefined && CERTIFICATE_PLUGINS.includes(plugin.name);
-  return { ...logins, accounts, anonymousName, needsCertificates };
+  return { ...logins, accounts, anonymousName, needsCertificates, reportAnonymous };
 }
 
 async function loginsOf(context: ImportContext, plugin: Element): Promise<Logins> {
@@ -89,7 +99,6 @@ function simpleLogins(plugin: Element): Logins {
     (key) => plugin.partialText(key) ?? 'anonymous',
   );
   const isAllowed = plugin.flag('anonymousAccessAllowed') === true;
-  plugin.note('translated', 'anonymousAccessAllowed', `access.anonymous: ${isAllowed ? 'allow' : 'deny'}`);
   return {
     // The last user with a name counts.
     accounts: [...new Map(accounts.map((account) => [account.name, account])).values()],

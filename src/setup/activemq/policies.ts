@@ -21,9 +21,12 @@ const DISCARDED: DeadLetters = { whenExpired: 'drop', deadLetterQueue: OWN_DEAD_
 /** `inactiveMs`: the time after which an empty queue is deleted; null for never. */
 type Policy = Readonly<{ element: Element; settings: Settings; inactiveMs: number | null }>;
 
+const strategyOf = (entry: Element): Element | undefined => entry.all('deadLetterStrategy', '*')[0];
+
 export function importPolicies(context: ImportContext): void {
   const { broker } = context;
-  const discards = discardsDeadLetters(context);
+  const [discarding] = context.plugins('discardingDLQBrokerPlugin');
+  const discards = discarding !== undefined && discarding.flag('dropAll') !== false;
   const entries = (...path: string[]): Element[] =>
     broker.all('destinationPolicy', 'policyMap', ...path, 'policyEntry');
   const hasPrefetch = broker.descendants().some((one) => one.peek('queuePrefetch') !== undefined);
@@ -46,24 +49,37 @@ export function importPolicies(context: ImportContext): void {
   const standard: Policy = fallback ?? { element: broker, settings: usual, inactiveMs: null };
   const [ofQueues, ofTopics] = [byPattern.queue.get('>') ?? standard, byPattern.topic.get('>') ?? standard];
   const limits = storeLimits(context);
+  const ofSubscriptions = { ...ofTopics.settings, ...(hasPrefetch && { prefetchMax: 0 }) };
+  const ofPatterns = patternSettings(byPattern.queue, ofQueues);
   context.set('queueSettings', {
     '*': { ...limits, whenFull: 'refuse', ...ofQueues.settings },
     'DLQ.*': limits,
-    ...(isSame(ofQueues, ofTopics) && !hasPrefetch
-      ? {}
-      : { [SUBSCRIPTIONS]: { ...ofTopics.settings, ...(hasPrefetch && { prefetchMax: 0 }) } }),
-    ...patternSettings(byPattern.queue, ofQueues),
+    ...(isSame(ofQueues, ofTopics) && !hasPrefetch ? {} : { [SUBSCRIPTIONS]: ofSubscriptions }),
+    ...ofPatterns,
   });
+  for (const [name, { element }] of byPattern.queue)
+    reportEntry(element, ofPatterns[queuePatternsOf(name)?.at(-1) ?? ''] ?? ofQueues.settings);
+  for (const { element } of byPattern.topic.values()) reportEntry(element, ofSubscriptions);
+  if (fallback === ofQueues || fallback === ofTopics)
+    reportEntry(fallback.element, fallback === ofQueues ? ofQueues.settings : ofSubscriptions);
+  else fallback?.element.close('unneeded', 'other entries cover all queues and topics');
+  if (discarding !== undefined)
+    reportDiscarding(discarding, discards, [
+      ofQueues.settings,
+      ofSubscriptions,
+      ...Object.values(ofPatterns),
+    ]);
   ofQueues.element.note(
     'translated',
     'prioritizedMessages',
     `${ofQueues.settings.prioritizedMessages} in queueSettings`,
   );
-  ofQueues.element.note(
-    'translated',
-    'processExpired',
-    `whenExpired: ${ofQueues.settings.whenExpired} in queueSettings`,
-  );
+  if (!discards && strategyOf(ofQueues.element) === undefined)
+    ofQueues.element.note(
+      'translated',
+      'processExpired',
+      `whenExpired: ${ofQueues.settings.whenExpired} in queueSettings`,
+    );
   for (const [name, policy] of byPattern.topic)
     if (!isSame(policy, ofTopics))
       policy.element.remark(
@@ -76,11 +92,11 @@ export function importPolicies(context: ImportContext): void {
     if (!element.children.some(({ name }) => name === 'pendingMessageLimitStrategy'))
       element.remark(
         'loss',
-        `ActiveMQ kept everything for a slow subscriber of a topic. If it is not durable, the pair disconnects it above mqtt.localQueuesSizeMax (${profileSizeText(profileOptions.mqtt.localQueuesSizeMax.default)} for all of them), and its messages end with it. Make it durable, or raise that limit`,
+        `ActiveMQ kept everything for a slow subscriber of a topic. If it is not durable, the pair disconnects it above mqtt.localQueuesSizeMax (one limit for all of them), and its messages end with it. Make it durable, or raise that limit`,
       );
   importDeletion(context, [ofQueues, ...byPattern.queue.values()]);
   broker.note(
-    'differs',
+    'common',
     'deadLetterStrategy',
     'non-persistent messages become dead letters too. So does a message that returns again and again, after the failuresMax of queueSettings',
   );
@@ -89,20 +105,61 @@ export function importPolicies(context: ImportContext): void {
 const isSame = (one: Policy, other: Policy): boolean =>
   JSON.stringify(one.settings) === JSON.stringify(other.settings);
 
-function discardsDeadLetters(context: ImportContext): boolean {
-  const [plugin] = context.plugins('discardingDLQBrokerPlugin');
-  if (plugin === undefined) return false;
-  const dropsAll = plugin.flag('dropAll') !== false;
+/** `results`: the settings of each pattern in the new profiles. */
+function reportDiscarding(plugin: Element, dropsAll: boolean, results: readonly Settings[]): void {
+  const dropping = results.filter(({ whenExpired }) => whenExpired === 'drop').length;
+  const expired =
+    dropping === 0
+      ? 'Expired messages become dead letters too'
+      : `Expired messages are dropped${dropping < results.length ? ' where queueSettings has' : ', with'} whenExpired: drop`;
+  const advice = dropsAll
+    ? 'set messagesMax and whenFull: dropOldest for DLQ.* in queueSettings'
+    : 'give those queues a deadLetterQueue of their own in queueSettings, and set messagesMax and whenFull: dropOldest only for that';
   plugin.close(
     dropsAll ? 'loss' : 'differs',
-    `${dropsAll ? 'expired messages are dropped (whenExpired: drop), but ' : ''}the pair keeps ${dropsAll ? 'failed messages' : 'failed and expired messages'} as dead letters. To limit them, set messagesMax and whenFull: dropOldest for their dead-letter queues in queueSettings`,
+    `failed messages stay as dead letters. To limit them, ${advice}. ${expired}`,
   );
-  return dropsAll;
+}
+
+/** Says what has become of an entry's prefetch and dead letters. `result`: the settings that its destinations have now. */
+function reportEntry(entry: Element, result: Settings): void {
+  const { prefetchMax = 0, whenExpired, deadLetterQueue } = result;
+  if (entry.peek('queuePrefetch') !== undefined)
+    entry.note(
+      prefetchMax === 0 ? 'unneeded' : 'differs',
+      'queuePrefetch',
+      prefetchMax === 0
+        ? "each client's own prefetch applies"
+        : `prefetchMax: ${prefetchMax} in queueSettings. It also limits clients that have set their own prefetch, and those of AMQP and STOMP. A program that acknowledges more messages at a time may have to use a transaction`,
+    );
+  const strategy = strategyOf(entry);
+  if (strategy === undefined) return;
+  const place = deadLetterQueue === OWN_DEAD_LETTER_QUEUE ? 'DLQ.<queue>' : deadLetterQueue;
+  const expired = `expired messages ${whenExpired === 'drop' ? 'are dropped' : 'become dead letters'} (whenExpired: ${whenExpired})`;
+  if (strategy.name === 'discarding')
+    return strategy.close(
+      whenExpired === 'drop' ? 'loss' : 'differs',
+      `${expired}, and failed ones are kept in ${place}. To limit them, set messagesMax and whenFull: dropOldest in queueSettings, for a dead-letter queue that no other queue shares`,
+    );
+  if (!strategy.name.endsWith('DeadLetterStrategy')) return;
+  const isAsWritten = deadLettersOf(strategy).whenExpired === whenExpired;
+  strategy.note(
+    whenExpired === 'drop' ? 'loss' : isAsWritten ? 'translated' : 'differs',
+    'processExpired',
+    expired,
+  );
+  const name = deadLetterQueueIn(strategy);
+  if (name === deadLetterQueue) strategy.remark('translated', `deadLetterQueue: ${name} in queueSettings`);
+  else
+    strategy.remark(
+      'differs',
+      `dead letters are now in ${place}${name === null ? ', because no queue can have that name' : ''}. Change the programs that read them, or set deadLetterQueue in queueSettings`,
+    );
 }
 
 /** `usual`: the settings of a queue without an entry. */
 function policyOf(element: Element, usual: Settings): Policy {
-  const [strategy] = element.all('deadLetterStrategy', '*').map(deadLettersOf);
+  const strategy = strategyOf(element);
   const isDiscarded = usual.whenExpired === 'drop';
   // The first spelling is that of older releases.
   const inactiveMs = ['inactiveTimoutBeforeGC', 'inactiveTimeoutBeforeGC']
@@ -112,7 +169,7 @@ function policyOf(element: Element, usual: Settings): Policy {
     element,
     settings: {
       ...usual,
-      ...(!isDiscarded && strategy),
+      ...(!isDiscarded && strategy !== undefined && deadLettersOf(strategy)),
       prioritizedMessages: element.flag('prioritizedMessages') === true,
       ...(element.peek('queuePrefetch') !== undefined && { prefetchMax: prefetchMaxOf(element) }),
     },
@@ -122,40 +179,16 @@ function policyOf(element: Element, usual: Settings): Policy {
 
 function prefetchMaxOf(entry: Element): number {
   const prefetch = entry.number('queuePrefetch') ?? PREFETCH_DEFAULT;
-  const max = prefetch < PREFETCH_DEFAULT ? Math.max(prefetch, 1) : 0;
-  entry.note(
-    max === 0 ? 'unneeded' : 'differs',
-    'queuePrefetch',
-    max === 0
-      ? "each client's own prefetch applies"
-      : `prefetchMax: ${max} in queueSettings. It also limits clients that have set their own prefetch, and those of AMQP and STOMP. A program that acknowledges more messages at a time may have to use a transaction`,
-  );
-  return max;
+  return prefetch < PREFETCH_DEFAULT ? Math.max(prefetch, 1) : 0;
 }
 
 function deadLettersOf(strategy: Element): DeadLetters {
-  if (strategy.name === 'discarding') {
-    strategy.close(
-      'loss',
-      'expired messages are dropped (whenExpired: drop), but failed ones are kept in DLQ.<queue>. To limit them, set messagesMax and whenFull: dropOldest for DLQ.* in queueSettings',
-    );
-    return DISCARDED;
-  }
+  if (strategy.name === 'discarding') return DISCARDED;
   if (!strategy.name.endsWith('DeadLetterStrategy')) return SHARED;
-  const whenExpired = strategy.flag('processExpired') === false ? 'drop' : 'deadLetter';
-  if (whenExpired === 'drop')
-    strategy.note('loss', 'processExpired', 'expired messages are dropped (whenExpired: drop)');
-  else strategy.note('translated', 'processExpired', `whenExpired: ${whenExpired}`);
-  const name = deadLetterQueueIn(strategy);
-  if (name === null) {
-    strategy.remark(
-      'differs',
-      'dead letters are now in DLQ.<queue>, because no queue can have that name. Change the programs that read them, or set deadLetterQueue in queueSettings',
-    );
-    return { whenExpired, deadLetterQueue: OWN_DEAD_LETTER_QUEUE };
-  }
-  strategy.remark('translated', `deadLetterQueue: ${name} in queueSettings`);
-  return { whenExpired, deadLetterQueue: name };
+  return {
+    whenExpired: strategy.flag('processExpired') === false ? 'drop' : 'deadLetter',
+    deadLetterQueue: deadLetterQueueIn(strategy) ?? OWN_DEAD_LETTER_QUEUE,
+  };
 }
 
 /** Returns the setting `deadLetterQueue`; null if it can't express this strategy. */
@@ -217,7 +250,7 @@ function storeLimits({ broker }: ImportContext): Readonly<{ sizeMax: string; mes
     limit <= 0 ? sizeMax.max : Math.max(sizeMax.min, Math.min(sizeMax.max, limit)),
   );
   (usage ?? broker).note(
-    'differs',
+    usage === undefined ? 'common' : 'differs',
     usage === undefined ? 'storeUsage' : 'limit',
     limit <= 0
       ? 'the file sets no limit for the store, so queues are limited only by the disk'

@@ -86,7 +86,12 @@ export async function importAccess(
   if (byName.length > 0)
     notes.push({
       where: files[0]?.setting.where ?? '',
-      text: 'Mosquitto did not check passwords, so the pair does not either: any client that sends a user name from this file gets the permissions of that user (access.passwordless)',
+      text: 'Mosquitto did not check passwords, so the pair does not either: any client that sends a user name from this file gets the permissions of that user (access.passwordless). Clients with other names are now refused, so add them with lockstep user add --no-password',
+    });
+  else if (mayBeAnonymous && users.length === 0 && files[0] !== undefined)
+    notes.push({
+      where: files[0].setting.where,
+      text: 'Mosquitto gave a client with a user name only the patterns. A pair without users ignores the name, so such a client now gets the rules of anonymous clients, and none with %u. To tell them apart, add each name with lockstep user add --no-password, and set access.passwordless: allow',
     });
   const left = withoutPatterns([...new Set(taken)], rules);
   if (left !== null) notes.push({ where: files[0]?.setting.where ?? '', text: left });

@@ -126,6 +126,8 @@ test('an encrypted value needs its password', async () => {
 // Made with Jasypt 1.9.3.
 test.each([
   ['PBEWithMD5AndDES', 'ivGenerator', 'pp+LIoasrcwVF5ZnIXJIG+IsuEPO84HqZZlcelNvUUo='],
+  // Made with the JDK alone.
+  ['PBEWithSHA1AndDESede', 'other', 'CQL/BAUGB8gjQVRbTBUstWcRN+nSIo//'],
   ['PBEWithMD5AndTripleDES', 'other', 'RyRBtYDj/EzuSogsZ3bbeClgjhISvG7O'],
   [
     'PBEWITHHMACSHA512ANDAES_256',
@@ -163,4 +165,12 @@ test('imported files are read once, and one that is missing is a possible loss',
   expect(Object.keys(enabled)).toEqual(['amqp']);
   expect(losses).toMatch(/activemq.xml:3: absent.xml can't be read[^]*broker.xml:1: camelContext/);
   expect(report.whole).toContain("activemq.xml:2: import: ActiveMQ's web console");
+});
+
+test("a key store that Java's properties name is the site's own, and no default", async () => {
+  const { rights } = await importedFiles(
+    { 'activemq.xml': brokerXml(connectorsXml('ssl://0.0.0.0:1')) },
+    { ACTIVEMQ_SSL_OPTS: '-Djavax.net.ssl.keyStore=/nowhere/b.ks' },
+  );
+  expect(rights).toContain(': javax.net.ssl.keyStore: it was not converted');
 });

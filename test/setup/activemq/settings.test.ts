@@ -2,12 +2,14 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { refusedKeys } from '../../../src/setup/profile-values.ts';
+import { importActiveMq } from '../../../src/setup/index.ts';
 import {
   authorizationXml,
   brokerXml,
   connectorsXml,
   policiesXml,
   virtualXml,
+  writeConf,
 } from '../../support/activemq-conf.ts';
 import { imported, importedFiles } from './imported.ts';
 
@@ -99,20 +101,20 @@ test('the report says what the move will lack', async () => {
     const { losses } = await imported(
       `${connectorsXml(uri)}<plugins>${LOGINS}${authorizationXml(entry)}</plugins>`,
     );
-    return losses.match(/needs OpenWire|retained|no entry covers/g) ?? [];
+    return losses.match(/needs OpenWire|retained|restart ActiveMQ/g) ?? [];
   };
   expect(await lacks('tcp://0.0.0.0:1', '>')).toEqual([]);
   expect(await lacks('mqtt://0.0.0.0:1', 'shop.>')).toEqual(['needs OpenWire', 'retained']);
-  expect(await lacks('tcp://0.0.0.0:1', 'shop.orders')).toEqual(['no entry covers']);
+  expect(await lacks('tcp://0.0.0.0:1', 'shop.orders')).toEqual(['restart ActiveMQ']);
 });
 
-test('the file of the move has a queue for receipts that one group may use, and the names of dead letters', async () => {
+test('the file of the move has a queue for receipts that one user may use, and the names of dead letters', async () => {
   const entries = `<authorizationEntry queue="hr.>" read="hr" write="shop" admin="shop"/>
     <authorizationEntry queue="shop.>" read="shop" write="shop"/><authorizationEntry queue="*.eu.*" admin="shop"/>`;
   const policy = (queue: string, strategy: string): string =>
     `<policyEntry queue="${queue}"><deadLetterStrategy>${strategy}</deadLetterStrategy></policyEntry>`;
   const { moveFile, losses, differences } = await imported(
-    `<plugins>${LOGINS}${authorizationXml(entries)}</plugins>${policiesXml(
+    `<plugins>${LOGINS.replace('desk', 'shop')}${authorizationXml(entries)}</plugins>${policiesXml(
       policy('shop.>', '<individualDeadLetterStrategy queuePrefix="DLQ_"/>') +
         policy(
           '>',
@@ -125,8 +127,82 @@ test('the file of the move has a queue for receipts that one group may use, and 
     receipts: 'shop.eu.lockstep-move',
     deadLetters: [{ of: 'shop.>', prefix: 'DLQ_', suffix: '' }, 'failed'],
   });
-  expect(differences).toMatch(/needs --unchecked[^]*Run it as a member of shop/);
+  expect(differences).toMatch(/needs --unchecked[^]*Run it as ann/);
   expect(losses).toMatch(/can't list the queues[^]*read ActiveMQ\.DLQ[^]*Scheduler\.Management/);
+});
+
+test("the move's permissions are checked for users, whatever groups they come from", async () => {
+  const reportFor = async (groups: Readonly<Record<string, string>>, more = '') => {
+    const users = Object.entries(groups).map(
+      ([name, of]) => `<authenticationUser username="${name}" password="a password" groups="${of}"/>`,
+    );
+    const entries = `<authorizationEntry queue="lockstep.>" read="r" write="w" admin="a"/>
+      <authorizationEntry queue="ActiveMQ.DLQ" read="audit"/>`;
+    const logins = `<simpleAuthenticationPlugin><users>${users.join('')}</users></simpleAuthenticationPlugin>`;
+    return imported(`${policiesXml(SLOW)}<plugins>${logins}${more || authorizationXml(entries)}</plugins>`);
+  };
+  const able = await reportFor({ bob: 'r,w', ann: 'r,w,a,audit' });
+  expect([able.losses, able.report.whole]).toEqual(['', expect.stringContaining('if it runs as ann')]);
+  expect((await reportFor({ ann: 'r,w,a', bob: 'audit' })).losses).toMatch(
+    /: ann may not read ActiveMQ.DLQ[^\n]*$/,
+  );
+  expect((await reportFor({ ann: 'r,w', bob: 'a' })).losses).toMatch(
+    /no imported user may read ActiveMQ.DLQ[^]*restart ActiveMQ/,
+  );
+  const ldap = '<authorizationPlugin><map><cachedLDAPAuthorizationMap/></map></authorizationPlugin>';
+  const unknown = await reportFor({ ann: 'r' }, ldap);
+  expect([unknown.losses, unknown.differences]).toEqual([
+    '',
+    expect.stringContaining('does not know the permissions'),
+  ]);
+});
+
+const STRATEGIES = [
+  '<sharedDeadLetterStrategy/>',
+  '<sharedDeadLetterStrategy processExpired="false"/>',
+  '<individualDeadLetterStrategy/>',
+  '<discarding/>',
+];
+const PLUGINS = [
+  '',
+  '<discardingDLQBrokerPlugin/>',
+  '<discardingDLQBrokerPlugin dropAll="false" dropOnly="pings"/>',
+];
+
+test.each(STRATEGIES.flatMap((strategy) => PLUGINS.map((plugin) => [strategy, plugin])))(
+  'the remarks on %s beside "%s" say what the profile has',
+  async (strategy, plugin) => {
+    const { sections, report } = await imported(`${strategyXml(strategy)}<plugins>${plugin}</plugins>`);
+    const { whenExpired, deadLetterQueue } = sections['queueSettings']['*'];
+    const said = (key: string): string[] => [
+      ...new Set(
+        Array.from(report.whole.matchAll(new RegExp(`${key}: ([^\\s)]+)`, 'g')), ([, value]) => value),
+      ),
+    ];
+    expect(said('whenExpired')).toEqual([whenExpired]);
+    expect([deadLetterQueue]).toEqual(expect.arrayContaining(said('deadLetterQueue')));
+    if (whenExpired === 'drop')
+      expect(report.whole).not.toMatch(/expired messages (become|as) dead letters/i);
+  },
+);
+
+test('an entry whose settings no destination gets is not reported as translated', async () => {
+  const { report } = await imported(
+    policiesXml(`<policyEntry topic="prices.>" queuePrefetch="5">
+      <deadLetterStrategy><individualDeadLetterStrategy processExpired="false"/></deadLetterStrategy></policyEntry>`),
+  );
+  expect(report.whole).not.toMatch(/whenExpired: drop|prefetchMax: 5|deadLetterQueue: ActiveMQ.DLQ.Queue/);
+  expect(report.whole).toContain('dead letters are now in ActiveMQ.DLQ.');
+});
+
+test('the report names the anonymous access and the limits that the new profiles have', async () => {
+  expect((await imported(connectorsXml('tcp://127.0.0.1:1'))).rights).toContain('access.anonymous: loopback');
+  expect((await imported(connectorsXml('tcp://0.0.0.0:1'))).rights).toContain('access.anonymous: allow');
+  const { report } = await importActiveMq(await writeConf({ 'activemq.xml': brokerXml('') }), {
+    ...{ directory: '/new', hasCertificate: false, environment: {} },
+    profile: { mqtt: { subscriptionsMax: 77 }, durableSubscriptions: { deleteAfter: 60 } },
+  });
+  expect(report.whole).toMatch(/stays away too long[^]*and 77 consumers/);
 });
 
 test('the static queues of a network connector become forwards that are off, and the rest is reported', async () => {
