@@ -10,6 +10,8 @@ const valueText = (key: string, found: string, wanted: string): string =>
 
 export const profileErrors = {
   LS_PROFILE_FILE: (file: string, why: string) => `${file} can't be read (${why})`,
+  LS_PROFILE_EMPTY: () =>
+    "the profile has no settings. Restore it from the other server's machine or from the directory profiles of the store, or create one with lockstep init",
   LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${redactCredentials(why)}`,
   LS_PROFILE_SET: (found: string) =>
     `found ${found}, expected key=value, for example timing.pingInterval=250`,

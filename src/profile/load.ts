@@ -100,6 +100,10 @@ export const isFatalIssue = ({ isWarning }: ProfileIssue): boolean => isWarning 
 export async function validateProfile(request: ProfileRequest): Promise<ValidatedSource> {
   const { file, server, home, sets, purpose, paths = installPaths } = request;
   const own = readSource(file, request.text ?? (await textOf(file)), sets);
+  if (own.isReadable && Object.keys(own.values).length === 0) {
+    const issue = { where: file, code: 'LS_PROFILE_EMPTY', text: profileErrors.LS_PROFILE_EMPTY() } as const;
+    return { source: { ...own, isReadable: false }, values: null, issues: [issue] };
+  }
   const { source, issues: lockIssues } = withLock(await withAllLayers(own, request));
   const { values, issues } = checkSource(source);
   const refused = purpose === 'run' ? await platformIssues(source, home) : [];

@@ -24,7 +24,7 @@ export function parseQueue(
   name: string,
   typed: TypedQueue,
   previous?: QueueOptions[string],
-  { topicNames = 'mqtt', exists = false } = {},
+  { topicNames = 'mqtt', exists = false, getsDeadLetters = false } = {},
 ): ParsedQueue {
   const [errors, warnings]: [string[], string[]] = [[], []];
   const values: Record<string, unknown> = { ...previous };
@@ -57,7 +57,7 @@ export function parseQueue(
   const issueText = ({ path, found, wanted }: ReturnType<typeof checkQueues>[number]): string =>
     textOf(path[2] ?? 'name', { found: foundText(found), wanted });
   errors.push(...checkQueues(queues).map(issueText));
-  const doubts = queueWarnings(queues, topicNames);
+  const doubts = queueWarnings(queues, topicNames, undefined, () => getsDeadLetters);
   // A profile may have these only because earlier releases accepted them.
   const isRefused = ({ path, found = '' }: (typeof doubts)[number]): boolean =>
     path[2] === 'from'

@@ -14,6 +14,7 @@ import {
   checkQueues,
   limitWarnings,
   patternWarnings,
+  namesDeadLetterQueue,
   queueWarnings,
 } from '../runtime/queues/options.ts';
 import { cancelledSettings } from './cancelled-settings.ts';
@@ -204,6 +205,7 @@ function queueIssues(source: ProfileSource): ProfileIssue[] {
         withVirtualTopics(values),
         topicNamesIn(source),
         virtualTopicsFrom(values.virtualTopics),
+        (name) => namesDeadLetterQueue(values, name),
       ),
       ...(automatic === null ? [] : limitWarnings(automatic.autoQueues)),
       ...patternWarnings(values.queueSettings),

@@ -247,9 +247,10 @@ function parseRule(line: string): Rule | string {
   if (words === null) return 'a quote is not closed';
   // Without the flag, a rule has an even number of words, even if a user has this name.
   const isGroup = words.includes('--group') && words.length % 2 === 1;
-  const [effect, who = '', action, filter, flag, clientId, ...more] = isGroup
+  const [typedEffect = '', who = '', typedAction = '', filter, flag, clientId, ...more] = isGroup
     ? words.toSpliced(words.indexOf('--group'), 1)
     : words;
+  const [effect, action] = [typedEffect.toLowerCase(), typedAction.toLowerCase()];
   if (effect !== 'allow' && effect !== 'deny') return 'a rule must start with allow or deny';
   if (action !== 'publish' && action !== 'subscribe' && action !== 'both')
     return words.includes('--group')

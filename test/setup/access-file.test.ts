@@ -169,3 +169,9 @@ test('a file can have groups, and rules for them', () => {
     expect.stringMatching(/^f:4:5: .*put the name in 'quotes'/),
   ]);
 });
+
+test('the effect and the action of a rule may have any case, and its names keep theirs', () => {
+  expect(parseAccessFile('a.yaml', 'rules:\n  - Allow Ann BOTH Plant/#\n').rules).toMatchObject([
+    { effect: 'allow', who: 'Ann', action: 'both', filter: 'Plant/#' },
+  ]);
+});

@@ -61,3 +61,15 @@ test('show prints every key, and a secret only on request', async () => {
     '',
   ]);
 });
+
+test('check lists warnings apart from errors, show prints them too, and an empty profile is called so', async () => {
+  const { file, edit, run } = await copyOfShipped();
+  const shipped = await readFile(file, 'utf8');
+  const warned = `${shipped}mqtt: { backlogSizeMax: "1,500 MB" }\n`;
+  await writeFile(file, warned);
+  expect(run('show', 'secondary').stderr).toMatch(/log warnings[^]*backlogSizeMax/);
+  await edit(/$/, 'stomp: { nonsense: 1 }\n');
+  expect(run('check').stderr).toMatch(/would not start.*\n.*nonsense.*\n.*log warnings.*\n.*backlogSizeMax/);
+  await writeFile(file, '# nothing yet\n');
+  expect(run('check').stderr).toMatch(/would not start.*\n.*has no settings.*LS_PROFILE_EMPTY]\n$/);
+});

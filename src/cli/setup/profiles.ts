@@ -17,6 +17,7 @@ import {
   validateProfile,
   withoutSecrets,
   type Profile,
+  type ProfileIssue,
   type Validator,
 } from '../../profile/index.ts';
 import { refuseCopy } from '../copied-profile.ts';
@@ -92,6 +93,14 @@ async function show(
   process.stdout.write(options.json ? `${jsonText(parse(text))}\n` : text);
   if (text !== fullProfileText(title, values))
     console.error('Secrets are hidden. To print them, add --secrets.');
+  printIssues(WARNINGS_HEAD, validated.issues);
+}
+
+const WARNINGS_HEAD =
+  'The servers start with these settings and log warnings, because the settings do not have their usual effect:';
+
+function printIssues(head: string, issues: readonly ProfileIssue[]): void {
+  if (issues.length > 0) console.error(`${head}\n${new InvalidProfileError(issues).message}`);
 }
 
 /** Names each host that is left to edit for two machines. */
@@ -120,7 +129,7 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   if (user !== null) console.log(`Checked with the permissions of ${user}, the user that runs the server:`);
 
   // scripts/server.sh and `lockstep pair` create the directory of such a lock file.
-  const both = await Promise.all(SERVERS.map(profileOf)).catch(() => []);
+  const both = (await Promise.all(SERVERS.map((server) => profileOf(server).catch(() => [])))).flat();
   const hasTrialLock = both.length > 0 && both.every(isTrial);
   const stores = both.map(({ store }) => store.path);
   const { validateStart } = await import('../../server/index.ts');
@@ -138,12 +147,14 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   // These depend on the moment or on the machine, and say nothing about the profiles.
   const doubts = found.filter((issue) => issue.code === 'LS_PROFILE_LISTEN' && !isFatalIssue(issue));
   const issues = found.filter((issue) => !doubts.includes(issue));
-  if (issues.length > 0) {
-    const head = issues.some(isFatalIssue)
-      ? 'With these errors, the servers would not start or not form a pair:'
-      : 'The servers start with these settings and log warnings, because the settings do not have their usual effect:';
-    console.error(`${head}\n${new InvalidProfileError(issues).message}`);
-  }
+  printIssues(
+    'With these errors, the servers would not start or not form a pair:',
+    issues.filter(isFatalIssue),
+  );
+  printIssues(
+    WARNINGS_HEAD,
+    issues.filter((issue) => !isFatalIssue(issue)),
+  );
   await printHostsToChange(fileOf, home);
   if (issues.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
   const profiles = [await profileOf('primary'), await profileOf('secondary')] as const;

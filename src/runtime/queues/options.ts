@@ -233,18 +233,19 @@ export function checkQueues(queues: QueueOptions): readonly QueueIssue[] {
   });
 }
 
-/** Finds names and filters that a server accepts, but that may not mean what was typed. */
+/** Finds names and filters that a server accepts, but that may not mean what was typed. `getsDeadLetters`: a setting names this queue. */
 export const queueWarnings = (
   queues: QueueOptions,
   topicNames?: string,
   topicOf = virtualTopicOf,
+  getsDeadLetters: (name: string) => boolean = () => false,
 ): readonly QueueIssue[] =>
   Object.entries(queues).flatMap(([name, { from }]) =>
     [
       {
         path: ['queues', name],
         found: name,
-        wanted: nameWarning(name) ?? foreignWarning(name, from, topicOf),
+        wanted: nameWarning(name) ?? (getsDeadLetters(name) ? null : foreignWarning(name, from, topicOf)),
       },
       ...from.map((found) => ({
         path: ['queues', name, 'from'],
@@ -252,6 +253,15 @@ export const queueWarnings = (
         wanted: filterWarning(found, topicNames),
       })),
     ].flatMap(({ wanted, ...rest }) => (wanted === null ? [] : [{ ...rest, wanted }])),
+  );
+
+/** Returns true if a setting of the profile sends dead letters to this queue. */
+export const namesDeadLetterQueue = (
+  { queues, queueSettings }: Readonly<{ queues: QueueOptions; queueSettings: QueuePatterns }>,
+  name: string,
+): boolean =>
+  [...Object.values(queues), ...Object.values(queueSettings)].some(
+    ({ deadLetterQueue }) => deadLetterQueue === name,
   );
 
 function foreignWarning(name: string, from: readonly string[], topicOf: VirtualTopics): string | null {

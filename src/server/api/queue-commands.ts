@@ -20,6 +20,7 @@ import {
   pauseWarning,
   type MessageTally,
 } from '../../runtime/queues/index.ts';
+import { namesDeadLetterQueue } from '../../runtime/queues/options.ts';
 import { commit, commitExclusive, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
@@ -191,6 +192,8 @@ function planOf(
     {
       topicNames: server.amqp.isEnabled ? topicStyleIn(server.profile) : 'mqtt',
       exists: found !== null,
+      getsDeadLetters:
+        namesDeadLetterQueue(server.profile, name) || server.broker.queues.deadLetterQueues.has(name),
     },
   );
   if ('errors' in parsed)

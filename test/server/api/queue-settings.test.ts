@@ -99,3 +99,12 @@ test('`set`, `pause` and an apply say how many messages would be dropped, and a 
   send('q', ['f']);
   expect(waitingIn('q')).toEqual([...'def']);
 });
+
+test('ActiveMQ.DLQ is a doubtful name only if no setting sends dead letters there', async () => {
+  const { command, profile } = await queueOperator();
+  const create = { type: 'create', name: 'ActiveMQ.DLQ', settings: {} } as const;
+  expect(await command(create)).toMatchObject({ warnings: [expect.stringContaining('a plain name')] });
+  profile.queueSettings = { '*': { deadLetterQueue: 'ActiveMQ.DLQ' } };
+  const changed = await command({ ...create, type: 'set', settings: { messagesMax: 5 } });
+  expect([changed.kind, changed.warnings ?? []]).toEqual(['done', []]);
+});
