@@ -47,7 +47,9 @@ async function mixedPair(main: string, old: ServerName, lines: string) {
     const hashOf = async (name: ServerName) => (await pair.client(name).get('/profile')).hash;
     const hashes = { primary: await hashOf('primary'), secondary: await hashOf('secondary') };
     const saved = await pair.client(on).post('/profile', { changes: [{ on, key, value }], hashes });
-    expect(saved).toMatchObject({ kind: 'done', faults: [], notes: [] });
+    expect(saved).toMatchObject({ kind: 'done', faults: [], notes: [], isApplied: true });
+    if (on !== old)
+      expect(saved).toMatchObject({ effects: [], outcomes: [{ state: 'inUse' }, { state: 'inUse' }] });
   };
   await pair.startBoth();
   return { pair, text, run, apply, set, differences };
@@ -79,7 +81,9 @@ for (const { old, level, patterns, tags } of CASES)
       expect(await text(old)).toContain('messagesMax: 700');
       for (const [n, name] of SERVERS.entries()) {
         await set(name, 'mqtt.topicLevelsMax', String(70 + n));
-        expect(await text(otherServer(name))).toContain(`topicLevelsMax: ${70 + n}`);
+        for (const server of SERVERS)
+          for (const machine of SERVERS)
+            expect(await text(server, machine)).toContain(`topicLevelsMax: ${70 + n}`);
         expect(await run('apply', name, '--yes', '--overwrite')).not.toMatch(CHANGED_KEYS);
         expect(await run('doctor --all --on', name)).toContain('The profiles of the two servers match.');
       }

@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { spawnSync } from 'node:child_process';
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
@@ -72,4 +72,12 @@ test('check lists warnings apart from errors, show prints them too, and an empty
   expect(run('check').stderr).toMatch(/would not start.*\n.*nonsense.*\n.*log warnings.*\n.*backlogSizeMax/);
   await writeFile(file, '# nothing yet\n');
   expect(run('check').stderr).toMatch(/would not start.*\n.*has no settings.*LS_PROFILE_EMPTY]\n$/);
+});
+
+test('set changes both files while the servers are stopped', async () => {
+  const { file, run } = await copyOfShipped();
+  await mkdir(join(file, '../../share'));
+  const { status, stdout } = run('set', 'mqtt.qosMax=1');
+  expect([status, stdout]).toEqual([0, expect.stringContaining('The secondary is stopped')]);
+  expect(await readFile(file, 'utf8')).toContain('qosMax: 1');
 });

@@ -1,6 +1,7 @@
 /** Previews changes of users, groups and rules, by making them in a copy of the state. */
 import { countWithNoun, type Clock, type SlicedWork } from '../../base/index.ts';
 import { ruleRemovalOps, type AccessOp, type AccessState } from '../../core/access/index.ts';
+import type { Profile } from '../../profile/index.ts';
 import type { UserRemoval } from '../clients/user-removal.ts';
 import { Affected, quoted } from './affected.ts';
 import { runPreview } from './bounded.ts';
@@ -12,7 +13,11 @@ export type PlannedAccessChange =
   | Readonly<{ type: 'addUser' | 'setPassword'; name: string }>;
 
 export type AccessPreviewDeps = ClientEffectDeps &
-  Readonly<{ userRemoval: Pick<UserRemoval, 'rulesOf' | 'belongingsOf'>; clock: Clock }>;
+  Readonly<{
+    userRemoval: Pick<UserRemoval, 'rulesOf' | 'belongingsOf'>;
+    profile: Readonly<{ ldap: Pick<Profile['ldap'], 'servers'> }>;
+    clock: Clock;
+  }>;
 
 type Preview = Readonly<{ effects: readonly string[]; warnings: readonly string[] }>;
 
@@ -34,6 +39,7 @@ function* preview(
 ): SlicedWork<Preview> {
   const { broker, access, userRemoval } = deps;
   const state = broker.access;
+  if (changes.every((change) => onlyAdds(change, deps))) return { effects: [], warnings: [] };
   const opsOf = (some: readonly PlannedAccessChange[]): AccessOp[] =>
     some.flatMap((change) => operationsOf(change, state, userRemoval, mayOpen));
   const states = [yield* state.copyWith(opsOf(changes))];
@@ -53,6 +59,12 @@ function* preview(
   for (const name of removed) effects.push(...(yield* removalEffects(deps, name)));
   return { effects, warnings: [] };
 }
+
+/** Spares scripts that add many users or rules a preview for each. A new user may displace an account of the directory. */
+const onlyAdds = (change: PlannedAccessChange, { broker: { access }, profile }: AccessPreviewDeps): boolean =>
+  change.type === 'addRule'
+    ? change.rule.effect === 'allow' && access.ruleCount > 0
+    : change.type === 'addUser' && access.userCount > 0 && profile.ldap.servers.length === 0;
 
 function operationsOf(
   change: PlannedAccessChange,

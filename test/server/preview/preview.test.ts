@@ -36,7 +36,15 @@ async function effectsOf(pair: AmqpPair, ...changes: PlannedAccessChange[]): Pro
   const { clock } = pair;
   const options = { certificateNames: 'ignore', anonymousName: '' } as const;
   const userRemoval = new UserRemoval({ broker, connections, destinations, options, clock });
-  const deps = { broker, connections, amqp, access: controller, userRemoval, clock };
+  const deps = {
+    broker,
+    connections,
+    amqp,
+    access: controller,
+    userRemoval,
+    clock,
+    profile: { ldap: { servers: [] } },
+  };
   const { effects, warnings } = await settled(pair, previewAccess(deps, changes, false));
   expect(warnings).toEqual([]);
   return effects;
@@ -100,7 +108,7 @@ test('a denial, a removed rule and a group concern only those who lose something
     [{ type: 'leaveGroup', name: 'bob', group: 'staff' }, ['b1']],
     [{ type: 'joinGroup', name: 'ann', group: 'guests' }, ['a1']],
     // No earlier preview has left a trace.
-    [{ type: 'addUser', name: 'cem' }, []],
+    [adding(rule('*', 'z', { effect: 'deny' })), []],
   ];
   for (const [change, named] of cases)
     expect((await effectsOf(pair, change)).join().match(/[ab]1/g) ?? [], JSON.stringify(change)).toEqual(
