@@ -9,7 +9,7 @@ const SYNONYMS = `
   active primary master leader main
   server node machine host broker instance vm box lockstep pair cluster
   both all every everything two neither
-  down dead die died dying crash offline unreachable unavailable unresponsive off gone fail failure stop stopped kill outage away
+  down dead die died dying crash offline unreachable unavailable unresponsive off gone fail failure stopped kill outage away
   not no cant cannot wont doesnt dont isnt arent didnt never unable nobody none nothing without
   respond answer reach reachable reply ping
   client device sensor program app application
@@ -43,27 +43,28 @@ const SYNONYMS = `
   address ip vip
   network cable line backchannel link`;
 
-/** By the section that helps. A phrase fits a search that has all its words, in any order. */
+/** By the section or error that helps. A phrase fits a search that has all its words, in any order. */
 export const SYMPTOMS: Readonly<Record<string, string>> = {
-  'operate/status#the-standby-is-down':
-    'standby down, standby lost, standby not respond, standby not running, standby not start, standby not connect, active down, active not respond, one server down, other server down, other server not respond, alone, standalone, not protected, not redundancy, failover happened, after failover, fail back, failback',
   emergency:
     'down, both down, both server down, server down, not active, not active server, server not respond, not respond, not working, not service, client not connect, not connect, connect refuse, connect timeout, power cut, power down, blackout',
+  'operate/status#the-standby-is-down':
+    'standby down, server down, heartbeat, heartbeat lost, standby lost, standby not respond, standby not running, standby not start, active not start, standby not connect, active down, active not respond, one server down, other server down, other server not respond, alone, standalone, not protected, not redundancy, failover happened, switch back, failback',
   'emergency#why-a-server-waits':
-    'waiting, stuck waiting, server waiting, both waiting, not failover, failover not happen, failover down, standby not failover, standby not take over, not take over, not become active, standby not become active, share down, share stuck, share not respond, lock lost, not lock',
+    'waiting, stuck waiting, server waiting, both waiting, not failover, failover not happen, failover down, standby not failover, not become active, standby not become active, share down, share stuck, share not respond, lock lost, not lock',
   'emergency#a-server-is-permanently-lost':
     'force active, force failover, force standby, promote standby, promote, split brain, both active, server destroyed, server permanently, active lost, server lost, fire',
-  'emergency#messages-that-were-set-aside': 'message lost, data lost, message down, recover message',
+  'emergency#messages-that-were-set-aside':
+    'message lost, message lost failover, data lost, message down, recover message',
   'emergency#a-damaged-store':
     'damage, damage store, damage data, damage database, damage journal, damage disk, checksum',
   'emergency#a-bug-stops-both-servers': 'down loop, both down loop, not apply entry',
   'emergency#restore-a-backup':
     'restore, restore backup, disaster recovery, deleted queue accident, deleted queue mistake',
   'operate/recovery#what-ends-a-server':
-    'not start, server not start, server keep restart, restart loop, server exit',
+    'not start, service not start, server not start, server keep restart, restart loop, server exit',
   'operate/recovery#full-disks': 'disk full, not disk, not disk left, disk, quota exceeded',
   'operate/recovery#a-backlog-is-full':
-    'grow full, queue full, producer stuck, producer refuse, not producer, message refuse',
+    'grow full, queue full, producer stuck, producer timeout, producer refuse, not producer, message refuse',
   'operate/recovery#a-disk-that-is-slow': 'slow disk, slow, slow producer, slow acknowledgement',
   'operate/recovery#if-the-line-is-slow-or-half-broken':
     'standby behind, standby slow, not sync, standby not sync, full sync, sync slow, sync stuck, network slow, network down, network damage, network partition, network cut',
@@ -74,16 +75,16 @@ export const SYMPTOMS: Readonly<Record<string, string>> = {
   'operate/status#pair-status': 'which server active, who active',
   'operate/replace#if-the-witness-fails': 'witness down, witness lost, witness not respond',
   'operate/replace#replace-a-machine':
-    'replace server, replace standby, replace active, hardware down, disk down, new hardware',
+    'replace server, replace standby, replace active, hardware down, disk down, new hardware, read only file system',
   'operate/queues#why-a-queue-is-not-moving':
     'queue stuck, message stuck, consumer stuck, stuck, queue grow, message grow, not deliver, message not deliver, consumer not deliver, client not deliver, not consumer, not message, slow consumer, queue not drain, poison message',
   'operate/daily#which-client-is-flooding-us':
     'flood, client flood, high load, high cpu, too many message, overload, traffic spike, top talker, who producer, client producer most',
   'operate/daily#find-and-disconnect-clients':
     'client disconnect, client keep disconnect, connect lost, connect keep lost',
-  'operate/daily#find-out-what-happened': 'happened, post mortem, root cause, log, last night',
+  'operate/daily#find-out-what-happened': 'happened, post mortem, root cause, last night',
   'operate/daily#take-a-server-down-for-maintenance':
-    'maintenance, reboot, patch, shut down, shut down standby, shut down active, shut down server',
+    'maintenance, reboot, patch, shutdown, stop server, stop standby, manual failover, manually failover',
   'reference/limits#when-memory-runs-short':
     'memory full, memory down, high memory, memory leak, not memory, memory',
   'reference/limits#clients-and-messages':
@@ -95,14 +96,19 @@ export const SYMPTOMS: Readonly<Record<string, string>> = {
   'clients/devices#without-a-floating-address':
     'client not connect failover, not connect after failover, client stuck failover',
   'clients/access#change-a-password':
-    'wrong password, damage password, login down, not login, client not login, client refuse',
+    'wrong password, password refuse, damage password, login down, not login, client not login, client refuse',
   'clients/access#rules-for-topics': 'access refuse, permission refuse, not permission, not allowed',
   'operate/web-console#open-it':
-    'forgot password, locked full, not sign console, console not load, console down, not login console',
+    'forgot password, locked full, console not load, console down, not login console',
   'setup/ldap#if-the-directory-is-down': 'ldap down, active ldap down, ldap not respond',
   'setup/ldap#if-a-login-fails': 'ldap login down, ldap not login',
   'features/forwards#when-something-is-wrong':
     'forward down, forward stuck, forward not working, forward not producer, forward not connect, forward grow',
+  'operate/daily#logs': 'log, log file',
+  'reference/queues#dead-letter-queues': 'dlq grow, dlq full',
+  'clients/xa#decide-a-branch': 'xa stuck, transaction stuck, doubt',
+  LS_PORT_BUSY: 'address already use, port already use, port use, eaddrinuse',
+  LS_OPEN_FILES_LIMIT: 'too many open files, emfile, ulimit',
   'internals/guarantees': 'duplicate, duplicate message, message duplicate failover',
   'operate/alerts#if-an-alert-does-not-arrive': 'not alert, alert not deliver, alert not producer',
   'operate/upgrade#go-back': 'upgrade down, downgrade, rollback upgrade, roll back upgrade',
@@ -127,9 +133,20 @@ const MEANINGS = new Map(
     .flatMap((stems) => stems.map((stem) => [stem, stems[0] ?? stem] as const)),
 );
 
+/** Several words that mean one. */
+const COMPOUNDS: readonly (readonly [RegExp, string])[] = [
+  [/\b(log|sign)(ging|ing)? ?(in|on)\b/, 'login'],
+  [/\b(fail|tak|took)\w* over\b/, 'failover'],
+  [/\bfail back\b/, 'failback'],
+  [/\bshut(ting)? down\b/, 'shutdown'],
+  [/\bdead.letters?( queue)?\b/, 'dlq'],
+  [/\b(backup|spare) (server|node|broker)\b/, 'standby'],
+  [/\bcom(e|ing) (back|up)\b/, 'start'],
+];
+
 const meaningsOf = (text: string): Set<string> =>
   new Set(
-    wordsOf(text.toLowerCase())
+    wordsOf(COMPOUNDS.reduce((all, [words, one]) => all.replace(words, one), text.toLowerCase()))
       .filter((word) => word !== '' && !FILLERS.has(word))
       .map((word) => MEANINGS.get(stemOf(word)) ?? stemOf(word)),
   );

@@ -11,13 +11,14 @@ const search = new ManualSearch(manual);
 
 const SEARCHES = {
   'the-standby-is-down':
-    "standby down|the secondary is offline|Standby is dead|primary crashed|master died|slave not responding|one node is down|ALONE|other server unreachable|standby won't start|stanby down|passive node stopped|pair is not protected",
+    "standby down|the secondary is offline|Standby is dead|primary crashed|master died|slave not responding|one node is down|ALONE|other server unreachable|standby won't start|stanby down|passive node stopped|pair is not protected|backup server down|secondary won't come back",
   emergency:
     "broker down|both servers down|everything is down|no server active|clients can't connect|devices cannot connect|connection refused|outage|NO ANSWER|nothing works|cluster is dead|power outage",
   'why-a-server-waits':
     "stuck in WAITING|both servers waiting|failover failed|failover didn't happen|standby does not take over|nfs hangs|share unreachable",
   'a-server-is-permanently-lost': 'split brain|promote the standby|both servers active|force failover',
-  'messages-that-were-set-aside': 'lost messages|messages are missing|data loss|messages disappeared',
+  'messages-that-were-set-aside':
+    'lost messages|messages are missing|data loss|messages disappeared|messages lost after failover',
   'a-damaged-store': 'store corrupt|corrupted database|journal is damaged',
   'restore-a-backup': 'restore from backup|disaster recovery',
   'what-ends-a-server': "server won't start|broker keeps restarting|lockstep does not start",
@@ -37,9 +38,13 @@ const SEARCHES = {
   'if-the-directory-is-down': 'ldap down|active directory is unreachable',
   'when-something-is-wrong': 'bridge down|forward is stuck',
   'go-back': 'upgrade failed|downgrade',
-  'take-a-server-down-for-maintenance': 'shut down the standby|reboot a server',
+  'take-a-server-down-for-maintenance':
+    'shut down the standby|reboot a server|stop the server|how do I fail over manually',
   'open-it': 'forgot my password|locked out',
+  'change-a-password': "can't log in|password rejected",
+  LS_PORT_BUSY: 'address already in use',
   // These describe no fault.
+  'dead-letters': 'dead letters',
   'add-a-user': 'add a user',
   prometheus: 'prometheus scrape',
   'mute-alerts-during-maintenance': 'mute alerts',
@@ -53,6 +58,7 @@ test.each(Object.entries(SEARCHES))('searches that lead to %s', (section, search
 
 test('each symptom names a section of the manual', () => {
   const isThere = (name: string): boolean => {
+    if (manual.entriesNamed(name).length > 0) return true;
     const [subject = '', anchor] = name.split('#');
     return manual.page(subject).sections.some((one) => anchor === undefined || one.anchor === anchor);
   };

@@ -1,7 +1,7 @@
 /** A timeline of the last day, with a lane for each server. The chart of a new pair covers less. */
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
-import { hourMinuteText } from '../format.ts';
+import { eventTimeText, hourMinuteText, shortSpanText } from '../format.ts';
 
 type Segment = ResponseTo<'GET /history'>['parts'][number];
 type Tone = 'well' | 'care' | 'bad' | 'gone';
@@ -34,6 +34,9 @@ const TONES: Readonly<Record<Segment['word'], readonly [active: Tone, other: Ton
 const tonesOf = ({ word, active }: Segment): readonly Tone[] =>
   active === 'secondary' ? [...TONES[word]].reverse() : TONES[word];
 
+const segmentText = ({ word, from, to }: Segment): string =>
+  `${word} from ${eventTimeText(from)}, for ${shortSpanText(to - from)}`;
+
 export function TimelineChart({ to, parts }: Chart): JSX.Element {
   const period = periodOf({ to, parts });
   const at = (time: number): number => 100 + ((time - to) / period.ms) * 100;
@@ -62,7 +65,9 @@ export function TimelineChart({ to, parts }: Chart): JSX.Element {
                   width={`${at(segment.to) - at(segment.from)}%`}
                   y={12 + lane * 16}
                   height="14"
-                />
+                >
+                  <title>{segmentText(segment)}</title>
+                </rect>
               ),
             ),
           )}
@@ -70,6 +75,7 @@ export function TimelineChart({ to, parts }: Chart): JSX.Element {
           .filter((segment) => isShort(segment) && segment.word !== 'PROTECTED')
           .map((segment) => (
             <svg key={segment.from} x={`${at(segment.from)}%`} overflow="visible">
+              <title>{segmentText(segment)}</title>
               <path class="pin" d="M0 9l-5-8h10z" />
               {tonesOf(segment).map((tone, lane) =>
                 tone === 'gone' ? null : (

@@ -27,7 +27,10 @@ export const PairRatesCard = (): JSX.Element => (
   <RatesCard
     title="Messages and clients"
     first="day"
-    read={(range) => get('/pair-history', { range, on: 'active' })}
+    // During an upgrade, the active server may not know this request yet.
+    read={(range) =>
+      get('/pair-history', { range, on: 'active' }).catch(() => get('/pair-history', { range }))
+    }
     charts={[
       {
         title: 'Messages per second',
