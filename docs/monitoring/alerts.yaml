@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: '{{ $labels.pair }}: forward {{ $labels.forward }} is not sending. On either machine: lockstep forward list'
       - alert: LockstepForwardDrops
-        expr: increase(lockstep_forward_drops_total{reason!~"age|expired"}[10m]) > 0
+        expr: increase(lockstep_forward_drops_total{reason!~"age|expired|purged"}[10m]) > 0
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.pair }}: forward {{ $labels.forward }} has dropped messages ({{ $labels.reason }})'
@@ -66,32 +66,33 @@ groups:
         annotations:
           summary: '{{ $labels.pair }}: {{ $labels.queue }}{{ $labels.forward }} collects no messages. On either machine: lockstep'
       - alert: LockstepQueueFull
-        expr: lockstep_queue_fill_ratio >= 0.95
+        expr: lockstep_queue_fill_ratio >= 0.95 unless on(pair, queue) lockstep_queue_capped
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.pair }}: queue {{ $labels.queue }} is full'
       # These go on through a failover, in which the numbers are briefly absent and then come from the other server.
       - alert: LockstepQueueFills
-        expr: max without(instance, server) (last_over_time(lockstep_queue_room_seconds[1m])) < 3600
+        expr: max without(instance, server) (last_over_time(lockstep_queue_room_seconds[1m])) < 3600 unless on(pair, queue) last_over_time(lockstep_queue_capped[1m])
         for: 5m
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.pair }}: queue {{ $labels.queue }} will be full within an hour. For the reason: lockstep queue show'
       - alert: LockstepQueueDeep
-        expr: max without(instance, server) (last_over_time(lockstep_queue_ready_messages[1m]) + last_over_time(lockstep_queue_unacknowledged_messages[1m])) > 10000
+        expr: max without(instance, server) (last_over_time(lockstep_queue_ready_messages[1m]) + last_over_time(lockstep_queue_unacknowledged_messages[1m])) > 10000 unless on(pair, queue) last_over_time(lockstep_queue_parked[1m])
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.pair }}: queue {{ $labels.queue }} has more than 10,000 messages. For the reason: lockstep queue show'
+      # A durable subscription exists to wait for its client.
       - alert: LockstepQueueOld
-        expr: max without(instance, server) (last_over_time(lockstep_queue_waiting_seconds[1m])) > 900
+        expr: max without(instance, server) (last_over_time(lockstep_queue_waiting_seconds{queue!~"subscription#.*"}[1m])) > 900 unless on(pair, queue) last_over_time(lockstep_queue_parked[1m])
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.pair }}: queue {{ $labels.queue }} has a message older than 15 minutes. For the reason: lockstep queue show'
       - alert: LockstepQueueNoConsumer
-        expr: max without(instance, server) (last_over_time(lockstep_queue_consumers[1m]) == 0 and last_over_time(lockstep_queue_ready_messages[1m]) > 0)
+        expr: max without(instance, server) (last_over_time(lockstep_queue_consumers{queue!~"subscription#.*"}[1m]) == 0 and last_over_time(lockstep_queue_ready_messages[1m]) > 0) unless on(pair, queue) last_over_time(lockstep_queue_parked[1m])
         for: 10m
         labels: { severity: ticket }
         annotations:

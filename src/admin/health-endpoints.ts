@@ -2,9 +2,9 @@
  * Defines the health endpoints for load balancers and monitors. They need no token, and reveal no more than the client
  * ports.
  */
-import { serves } from '../core/pair/index.ts';
 import { verdict } from '../core/verdict/index.ts';
 import type { ReportedStatus } from '../reports/index.ts';
+import { acceptsClients } from './status.ts';
 
 type HealthEndpoint = Readonly<{
   meaning: string;
@@ -23,11 +23,11 @@ export const HEALTH_ENDPOINTS: Readonly<Record<string, HealthEndpoint>> = {
   },
   '/health/serving': {
     meaning: 'the server is active and accepts clients',
-    isHealthy: ({ state }) => serves(state),
+    isHealthy: acceptsClients,
   },
   '/health/protected': {
     meaning: 'either server can fail without the loss of any acknowledged message',
-    isHealthy: (status) => verdict(status, null).word === 'protected',
+    isHealthy: (status) => status.openingMs === undefined && verdict(status, null).word === 'protected',
   },
   '/health/problems': {
     meaning: 'the pair is protected, messages are moving, and there is no other open problem',

@@ -58,7 +58,7 @@ export {
 } from './roles.ts';
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
-export { damageOf, isServing } from './status.ts';
+export { acceptsClients, damageOf, isServing } from './status.ts';
 export { readOnlyToken } from './token.ts';
 export { jsonLine, type EncodedLists } from './json-line.ts';
 export { AddedAccess } from './added-access.ts';

@@ -147,6 +147,16 @@ function queueMetrics(): readonly Metric[] {
       each(({ fill }) => fill),
     ),
     gauge(
+      'queue_capped',
+      '1 if the queue drops messages at its limit; otherwise absent.',
+      each(({ isCapped }) => (isCapped ? 1 : null)),
+    ),
+    gauge(
+      'queue_parked',
+      '1 if its messages are meant to wait: it is parked, or has the dead letters of other queues. Otherwise absent.',
+      each(({ name, isParked, deadLetterQueue }) => (isParked || deadLetterQueue === name ? 1 : null)),
+    ),
+    gauge(
       'queue_readers',
       'Connected clients that read the queue.',
       each(({ readers }) => readers),
@@ -262,7 +272,7 @@ function forwardMetrics(): readonly Metric[] {
     ),
     counter(
       'forward_dropped',
-      'Messages of the forward that were dropped for any reason since this server became active.',
+      'Messages of the forward that were dropped since this server became active, other than by an operator.',
       each(({ dropped }) => dropped),
     ),
     gauge(
@@ -447,7 +457,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped for any reason: from a queue, on their way to a client, or on arrival if their sender could not be told. Does not include the queues of forwards.',
+    'Messages dropped from a queue, on their way to a client, or on arrival if their sender could not be told. Does not include purges, or the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   counter(

@@ -1,6 +1,6 @@
 /** Reads the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { ServerStatus } from '../reports/index.ts';
+import type { ServerStatus, ReportedStatus } from '../reports/index.ts';
 
 /** Says how the server's store is damaged; undefined if no damage is known. */
 export const damageOf = (status: ServerStatus | null): string | undefined =>
@@ -8,3 +8,6 @@ export const damageOf = (status: ServerStatus | null): string | undefined =>
 
 /** Returns true if this server is active. */
 export const isServing = (status: ServerStatus): boolean => serves(status.state);
+
+export const acceptsClients = ({ state, openingMs }: ReportedStatus): boolean =>
+  serves(state) && openingMs === undefined;

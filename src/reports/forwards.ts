@@ -21,7 +21,7 @@ export const forwardSchema = z.object({
   oldestAt: timestamp.nullable().describe('When the oldest queued message arrived.'),
   rate: z.number().describe('Messages per second in the last minute.'),
   sent: z.number().describe('Messages sent since this server became active.'),
-  dropped: z.number().describe('Messages dropped since then, for any reason.'),
+  dropped: z.number().describe('Messages dropped since then, other than by an operator.'),
   aside: z.number().describe('Messages that the other system has refused, and that were set aside.'),
   roomMs: z
     .number()

@@ -72,6 +72,12 @@ export const pairStatusSchema = z.object({
       .describe("The other server can't be reached, but the share or the witness shows that it is active."),
   }),
   isHoldingBack: z.boolean().describe('It is active, but has not answered clients for a second or longer.'),
+  openingMs: z
+    .number()
+    .optional()
+    .describe(
+      'For how long it has been active without accepting clients, because its journal is not applied or committed yet.',
+    ),
   restoredBackupAt: timestamp
     .optional()
     .describe(

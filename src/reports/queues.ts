@@ -106,6 +106,7 @@ export const declaredQueueSchema = z.object({
     ),
   isPaused: z.boolean().optional().describe('An operator has paused delivery.'),
   isParked: z.boolean().optional().describe('Its messages are meant to stay, so it needs no consumer.'),
+  isCapped: z.boolean().optional().describe('At its limit it drops messages, so it holds up no producer.'),
   messages: z.number(),
   bytes: z.number(),
   fill: fillSchema,

@@ -22,7 +22,7 @@ import { CheckGuard } from '../runtime/monitor/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import type { MemoryReport } from '../reports/index.ts';
-import { isVirgin } from '../core/pair/index.ts';
+import { isVirgin, TOLERATED_MS } from '../core/pair/index.ts';
 import { recordInterrupted } from './api/message-audit.ts';
 import { AddressMonitor } from './clients/address-monitor.ts';
 import { AwayTimes } from './clients/away-times.ts';
@@ -167,7 +167,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         );
     },
   );
-  const queueMeter = new QueueMeter({ broker, connections, guard, clock });
+  const queueMeter = new QueueMeter({
+    areCommitsStalled: () => (pair.status().replication?.stalledMs ?? 0) >= TOLERATED_MS,
+    broker,
+    connections,
+    guard,
+    clock,
+  });
   const historyFile = new HistoryFile({
     history: queueMeter.history,
     directory: profile.store.path,

@@ -64,6 +64,7 @@ test('health is told without a token, in the ways that balancers ask', async () 
     return found;
   };
   expect(await health(active)).toEqual([200, 200, 200, 200]);
+  expect(await health({ ...active, openingMs: 0 })).toEqual([200, 200, 503, 503]);
   expect(await health(passive)).toEqual([200, 200, 503, 200]);
   expect(await health(alone)).toEqual([200, 200, 200, 503]);
   expect(

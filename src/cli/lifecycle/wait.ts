@@ -1,7 +1,7 @@
 /** Waits for a state of the pair, for scripts such as upgrades. After a timeout, the exit code is that of `status`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, type Command } from 'commander';
-import { isServing } from '../../admin/index.ts';
+import { acceptsClients } from '../../admin/index.ts';
 import type { ServerName } from '../../base/index.ts';
 import { verdict } from '../../core/verdict/index.ts';
 import { statusServersOf } from '../access/servers.ts';
@@ -41,7 +41,7 @@ export function addWaitCommand(program: Command): void {
     });
 }
 
-const isActive = (status: ServerStatus | null): boolean => status !== null && isServing(status);
+const isActive = (status: ServerStatus | null): boolean => status !== null && acceptsClients(status);
 
 const isConditionMet = (what: WaitCondition, pair: PairStatus): boolean =>
   what === 'protected' ? exitReasonOf(pair) === 'done' : isActive(pair.primary) || isActive(pair.secondary);

@@ -11,6 +11,9 @@ import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 /** `why` and `todo` are as in a verdict on the pair. */
 export type Outage = Readonly<{ why: string; todo: string }>;
 
+/** After a usual takeover, the ports are open much sooner. */
+const OPENING_MS_MAX = 2_000;
+
 /** Returns null if the active server answers its clients, as far as `own` knows, or if there is none. */
 export function outageOf(own: ReportedStatus): Outage | null {
   const active = activeOf(own);
@@ -24,6 +27,11 @@ export function outageOf(own: ReportedStatus): Outage | null {
       todo: `Check ${toCheck}, and the ${other}. Service resumes as soon as the ${name} or the ${other} is back.`,
     };
   }
+  if ((own.openingMs ?? 0) >= OPENING_MS_MAX)
+    return {
+      why: `the ${active} is active, but does not accept clients yet: it is still applying its journal, or waits for the ${other} to store it`,
+      todo: `Wait. If this lasts for minutes, the log of the ${active} says why.`,
+    };
   const cable = unmetNeedOf(own, active, 'cable');
   return cable === null
     ? null

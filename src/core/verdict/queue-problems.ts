@@ -69,9 +69,9 @@ export const QUEUE_PROBLEMS = problemsOf(worstFirst, {
     area: 'queue',
     level: 'critical',
     holdsMessages: true,
-    label: 'it is full',
+    label: 'it is full, and refuses messages',
     help: 'reference/queues#when-a-queue-is-full',
-    find: ({ queue }) => isQueueReportFull(queue),
+    find: ({ queue }) => isQueueReportFull(queue) && queue.isCapped !== true,
     words: (_, { queue }) =>
       fillWords(queue, 'it is full', ['noConsumer', 'forward', 'slow'].includes(queue.stall?.cause ?? '')),
   }),

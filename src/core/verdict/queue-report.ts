@@ -63,9 +63,9 @@ export function queueOriginText({ origin, name }: Pick<QueueReport, 'origin' | '
 
 export const isQueueReportFull = ({ fill }: QueueFacts): boolean => fillLevelOf(fill) === 'full';
 
-/** Nobody may be watching a subscription, and when it is full it drops messages or stops a whole topic. */
-export const isFillingUp = ({ origin, fill }: QueueReport): boolean =>
-  origin === 'subscription' && fillLevelOf(fill) === 'half full';
+/** Nobody may be watching a subscription, and when it is full it stops a whole topic. */
+export const isFillingUp = ({ origin, fill, isCapped }: QueueReport): boolean =>
+  origin === 'subscription' && isCapped !== true && fillLevelOf(fill) === 'half full';
 
 /** Dropped messages are a problem for this long. */
 export const RECENT_MS = 3_600_000;

@@ -74,6 +74,10 @@ export type StallFacts = Readonly<{
   limit?: Readonly<{ name: keyof typeof LIMITS; count: number }> | null;
   /** Why the server has last refused a consumer's work on a message that is still queued. */
   refusal?: string | undefined;
+  /** The queue's `prefetchMax`; 0 if it has none. */
+  prefetchMax?: number;
+  /** Returns what slows down all consumers of this server; null if nothing does. */
+  ownObstacle?: () => keyof typeof OWN_OBSTACLES | null;
   /** Age of the oldest message. */
   ageMs: number;
   /** Per second, recently. */
@@ -94,8 +98,35 @@ const LONG_MS = 300_000;
 const QUOTED_MAX = 80;
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
+const OWN_OBSTACLES = {
+  commits: {
+    why: "the pair's commits have stalled, and the consumers wait for them",
+    todo: 'run lockstep to see which disk or line they wait for',
+  },
+  memory: {
+    why: 'the server is nearly out of memory, so each consumer gets one message at a time',
+    todo: 'give both servers more memory, unless this was a single burst',
+  },
+} as const;
+
+/** These say that a program is at fault. */
+const CONSUMER_CAUSES: readonly StallCause[] = [
+  'notAcknowledging',
+  'notReceiving',
+  'slow',
+  'group',
+  'exclusive',
+];
+
 /** Returns null if the queue is empty or its messages are moving. */
 export function stallOf(facts: StallFacts): QueueStall | null {
+  const stall = apparentStall(facts);
+  if (stall === null || !CONSUMER_CAUSES.includes(stall.cause)) return stall;
+  const own = facts.ownObstacle?.() ?? null;
+  return own === null ? stall : { cause: stall.cause, ...OWN_OBSTACLES[own] };
+}
+
+function apparentStall(facts: StallFacts): QueueStall | null {
   const { name, ready, unacknowledged, delayed, retrying, consumers } = facts;
   if (facts.isPaused)
     return {
@@ -165,7 +196,7 @@ function inDoubtStall({
 function exclusiveStall(facts: StallFacts): QueueStall | null {
   const consumers = facts.consumers.filter(({ isPassedOver }) => isPassedOver !== true);
   const [only] = consumers;
-  const stall = stallOf({ ...facts, consumers });
+  const stall = apparentStall({ ...facts, consumers });
   if (stall === null || only === undefined) return null;
   if (stall.cause === 'failing') return stall;
   return {
@@ -249,7 +280,7 @@ function failingStall(facts: StallFacts): QueueStall | null {
     : null;
 }
 
-function heldStall({ isForTopics, consumers, ready, ageMs }: StallFacts): QueueStall | null {
+function heldStall({ isForTopics, consumers, ready, ageMs, prefetchMax = 0 }: StallFacts): QueueStall | null {
   if (isForTopics === true && consumers.some(isHung))
     return {
       cause: 'failing',
@@ -280,6 +311,12 @@ function heldStall({ isForTopics, consumers, ready, ageMs }: StallFacts): QueueS
       cause: 'notAcknowledging',
       why: `${why}, and the server has no memory to send it more`,
       todo: 'if it acknowledges in batches, make them smaller or give both servers more memory. Otherwise check that program',
+    };
+  if (prefetchMax > 0 && worst.unacknowledged >= prefetchMax && ready > 0 && worst.usesXa !== true)
+    return {
+      cause: 'notAcknowledging',
+      why: `${why}, and the queue's prefetchMax of ${countText(prefetchMax)} lets it have no more`,
+      todo: 'if it acknowledges in larger batches, raise prefetchMax. Otherwise check that program',
     };
   return {
     cause: 'notAcknowledging',

@@ -50,7 +50,7 @@ export class DropTotals implements BrokerPlugin {
     return this.#totalOf(queue);
   }
 
-  /** The number of messages that the queue has dropped since this server became active. */
+  /** The number of messages that the queue has dropped since this server became active, without purges. */
   sinceActive(queue: string): number {
     this.#collect();
     return this.#changed.get(queue)?.added ?? 0;
@@ -114,9 +114,10 @@ export class DropTotals implements BrokerPlugin {
       const queue =
         dropAccountOf(name, broker.queues) === DROP_ACCOUNTS.temporary ? DROP_ACCOUNTS.temporary : name;
       const total = { ...this.#totalOf(queue) };
-      if (totalOf(drops) > drops.purged) total.at = pairClock.now();
+      const dropped = totalOf(drops) - drops.purged;
+      if (dropped > 0) total.at = pairClock.now();
       for (const reason of DROP_REASONS) total[reason] += drops[reason];
-      this.#changed.set(queue, { total, added: (this.#changed.get(queue)?.added ?? 0) + totalOf(drops) });
+      this.#changed.set(queue, { total, added: (this.#changed.get(queue)?.added ?? 0) + dropped });
       this.#unsaved.add(queue);
     }
   }

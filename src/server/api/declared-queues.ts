@@ -216,6 +216,7 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
     ...(terms?.isSuspended === true ? { isSuspended: true } : {}),
     ...(terms?.isPaused === true ? { isPaused: true } : {}),
     ...(found !== null && resolver?.policyOf(found).parked === true ? { isParked: true } : {}),
+    ...(found !== null && broker.space.boundsOf(found).whenFull !== 'refuse' ? { isCapped: true } : {}),
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,

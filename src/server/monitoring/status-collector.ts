@@ -66,14 +66,18 @@ export class StatusCollector {
   }
 
   current(): ReportedStatus {
-    const { profile, pair, restore, machines, names } = this.#deps;
+    const { profile, pair, clock, restore, machines, names } = this.#deps;
     const status = pair.status();
     const unresolvedNames = names?.unresolved(status) ?? [];
     const restoredBackupAt = restore?.backupAt ?? null;
     const isPeers = isPeerActive(status, pair.arbitration, profile.timing);
+    const activeSince = serves(status.state) ? (this.#activeSince ?? pair.since) : null;
     return {
       ...status,
-      ...(serves(status.state) ? { activeSince: this.#activeSince ?? pair.since } : {}),
+      ...(activeSince === null ? {} : { activeSince }),
+      ...(activeSince === null || pair.takesClients
+        ? {}
+        : { openingMs: Math.max(0, clock.wall() - activeSince) }),
       peer: { ...status.peer, since: this.#peer.since },
       lock: { ...status.lock, ...lockLocation(profile.lock), isPeers },
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),

@@ -13,9 +13,13 @@ import { fillLevelOf, stallOf, type ConsumerFacts } from '../../core/verdict/ind
 import type { Connections } from '../../runtime/connections/index.ts';
 import type { QueueCounts, QueueFlow } from '../../reports/index.ts';
 
-export type FlowConnections = Pick<Connections, 'connectionOf' | 'knownPairTime'>;
+export type FlowConnections = Pick<Connections, 'connectionOf' | 'knownPairTime' | 'memoryAlarm'>;
 
-type FlowSources = Readonly<{ connections: FlowConnections; broker: Pick<Broker, 'space'> }>;
+export type FlowSources = Readonly<{
+  connections: FlowConnections;
+  broker: Pick<Broker, 'space'>;
+  areCommitsStalled?: () => boolean;
+}>;
 
 /** `at`: pair time (ms). */
 export type QueueSample = QueueCounts & Readonly<Record<'at' | 'failures' | 'messages' | 'bytes', number>>;
@@ -82,7 +86,7 @@ export function consumerViewOf(
 export function flowOf(
   queue: Queue,
   samples: readonly QueueSample[],
-  { connections, broker: { space } }: FlowSources,
+  { connections, broker: { space }, areCommitsStalled }: FlowSources,
   now: number,
 ): QueueFlow | null {
   if (!queue.isDurable) return null;
@@ -126,6 +130,8 @@ export function flowOf(
     isDamaged: messages.damagedFrom < Infinity,
     limit: dispatcher.limitReached,
     refusal: source.refusal?.why,
+    prefetchMax: queue.policy.prefetchMax,
+    ownObstacle: () => (areCommitsStalled?.() ? 'commits' : connections.memoryAlarm.isOn ? 'memory' : null),
     inDoubt: source.locked,
     oversizedBytes: dispatcher.oversizedBytes,
     // The messages of a shared subscription have no time of arrival.

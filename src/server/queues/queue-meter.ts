@@ -4,7 +4,14 @@ import { deadLetterQueueOf, isDeadLetterQueue, type Broker, type Queue } from '.
 import type { Connections, ConnectionsStats } from '../../runtime/connections/index.ts';
 import { Monitor, type MonitorDeps } from '../../runtime/monitor/index.ts';
 import type { QueueFlow } from '../../reports/index.ts';
-import { flowOf, NO_COUNTS, sampleOf, type FlowConnections, type QueueSample } from './queue-flow.ts';
+import {
+  flowOf,
+  NO_COUNTS,
+  sampleOf,
+  type FlowConnections,
+  type QueueSample,
+  type FlowSources,
+} from './queue-flow.ts';
 import { QueueHistory, type PairCounts } from './queue-history.ts';
 
 const SAMPLE_MS = 5_000;
@@ -12,6 +19,7 @@ const SAMPLE_MS = 5_000;
 const SAMPLES_MAX = 6;
 
 export type QueueMeterDeps = MonitorDeps &
+  Pick<FlowSources, 'areCommitsStalled'> &
   Readonly<{
     broker: Pick<Broker, 'durableQueues' | 'queues' | 'space'>;
     connections: FlowConnections & Pick<Connections, 'stats'>;

@@ -99,3 +99,30 @@ test('a machine that was replaced says so, and does not judge the pair by itself
   expect(pairVerdict({ primary: null, secondary: old })).toMatchObject({ word: 'NO ANSWER', ...advice });
   expect(pairVerdict({ primary: alone, secondary: old })).toMatchObject({ word: 'ALONE', ...advice });
 });
+
+test('an active server that has not opened its ports for long is down', () => {
+  const wordAfter = (openingMs: number) =>
+    pairVerdict({ primary: { ...active, openingMs }, secondary: passive }).word;
+  expect([wordAfter(100), wordAfter(20_000)]).toEqual(['PROTECTED', 'DOWN']);
+});
+
+test('a full queue holds up messages only if it refuses them', () => {
+  const queue = {
+    name: 'q',
+    state: 'ready',
+    origin: 'profile',
+    messages: 9,
+    fill: 1,
+    oldestAt: 0,
+    deadLetters: 0,
+  };
+  const flowWith = (isCapped: boolean) => {
+    const pair = { primary: { ...active, queues: [{ ...queue, readers: 1, isCapped }] }, secondary: passive };
+    const { flow, problems } = openProblems({ ...pair, verdict: pairVerdict(pair) }, 1);
+    return [flow.word, problems.length];
+  };
+  expect([flowWith(false), flowWith(true)]).toEqual([
+    ['STUCK', 1],
+    ['MOVING', 0],
+  ]);
+});

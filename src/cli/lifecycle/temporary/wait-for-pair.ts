@@ -1,6 +1,6 @@
 /** Waits for a state of a temporary pair. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isServing } from '../../../admin/index.ts';
+import { acceptsClients } from '../../../admin/index.ts';
 import type { Profile } from '../../../profile/index.ts';
 import { exitReasonOf, pairStatus } from '../../status/status.ts';
 import type { PairStatus } from '../../status/status-screen.ts';
@@ -11,7 +11,7 @@ const POLL_MS = 50;
 export const WAIT_SECONDS_MAX = 60;
 
 export const activeOf = ({ primary, secondary }: PairStatus): ServerStatus | null =>
-  [primary, secondary].find((status) => status !== null && isServing(status)) ?? null;
+  [primary, secondary].find((status) => status !== null && acceptsClients(status)) ?? null;
 
 export const activeOfProtected = (pair: PairStatus): ServerStatus | null =>
   exitReasonOf(pair) === 'done' ? activeOf(pair) : null;

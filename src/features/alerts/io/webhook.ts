@@ -1,6 +1,7 @@
 /** Sends an alert to a webhook, as an HTTP POST to the address in the profile. It does not follow redirects. */
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { isIP } from 'node:net';
 import { exposesCredential, exposureRemedy } from '../../../base/index.ts';
 import type { SendResult, AlertMessage } from '../ports.ts';
 import { trustedAuthorities } from '../../../io/credentials/index.ts';
@@ -42,8 +43,10 @@ export async function callWebhook({
       );
       outgoing.destroy();
     });
+    let awaited = isIP(outgoing.host.replaceAll(/[[\]]/g, '')) === 0 ? ' from a name server' : '';
+    outgoing.on('socket', (socket) => socket.once('lookup', () => (awaited = '')));
     const timer = setTimeout(
-      () => outgoing.destroy(new Error(`no response for ${TIMEOUT_MS / 1000} s`)),
+      () => outgoing.destroy(new Error(`no response${awaited} for ${TIMEOUT_MS / 1000} s`)),
       TIMEOUT_MS,
     );
     outgoing.on('close', () => clearTimeout(timer));

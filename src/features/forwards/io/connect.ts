@@ -86,8 +86,11 @@ export async function connectToDestination(
   // An IP address must not be sent as the name. Source: RFC 6066 §3.
   const { tls, alpn = '', serverName = isIP(host) === 0 ? host : '', awaitsTicket = true } = settings;
   const abort = new AbortController();
+  let step: 'connect' | 'handshake' = 'connect';
   const open = async (): Promise<Socket> => {
-    const plain = await connectTcpTo(host, port, abort.signal);
+    // The lookup gives up before the timeouts of the callers, which would blame the other system.
+    const plain = await connectTcpTo(host, port, abort.signal, 0.9 * settings.timeoutMs);
+    step = 'handshake';
     abort.signal.addEventListener('abort', () => plain.destroy());
     if (tls === null) return plain;
     const socket = connectTls({
@@ -103,7 +106,9 @@ export async function connectToDestination(
     return socket;
   };
   try {
-    return await withRequestTimeout(settings.timeoutMs, open());
+    return await withRequestTimeout(settings.timeoutMs, open(), () =>
+      step === 'connect' ? 'ETIMEDOUT' : 'HANDSHAKE_TIMEOUT',
+    );
   } catch (error) {
     abort.abort();
     throw error;

@@ -45,7 +45,23 @@ const REASONS: readonly Reason[] = [
     }),
   },
   {
-    codes: /^(ENOTFOUND|EAI_AGAIN)$/,
+    codes: /^(LOOKUP_TIMEOUT|EAI_AGAIN)$/,
+    failure: (hostPort) =>
+      temporaryFailure(
+        `the name of ${hostPort} can't be resolved, because no name server answers`,
+        'Check the name service (DNS) of this machine',
+      ),
+  },
+  {
+    codes: /^HANDSHAKE_TIMEOUT$/,
+    failure: (hostPort) =>
+      temporaryFailure(
+        `${hostPort} accepts connections, but does not finish the TLS handshake`,
+        'Check the service there, and protocol and port in `to`',
+      ),
+  },
+  {
+    codes: /^ENOTFOUND$/,
     failure: (hostPort) =>
       temporaryFailure(
         `the address of ${hostPort} can't be found`,

@@ -7,14 +7,21 @@ import { connect, isIP, type Socket } from 'node:net';
 import { errorCode } from '../../../base/index.ts';
 import { lookup } from '../../../io/side-process/index.ts';
 import { platform } from '../../../io/platform/index.ts';
+import { withRequestTimeout } from './timeouts.ts';
 
 /** The head start of each address. */
 const ATTEMPT_DELAY_MS = 250;
 
 /** The signal ends the attempts. It has no effect on the socket that was returned. */
-export async function connectTcpTo(host: string, port: number, signal: AbortSignal): Promise<Socket> {
-  const addresses =
-    isIP(host) === 0 ? alternating(await lookup(host, { hints: platform.lookupHints })) : [host];
+export async function connectTcpTo(
+  host: string,
+  port: number,
+  signal: AbortSignal,
+  lookupMs: number,
+): Promise<Socket> {
+  const lookUp = () =>
+    withRequestTimeout(lookupMs, lookup(host, { hints: platform.lookupHints }), () => 'LOOKUP_TIMEOUT');
+  const addresses = isIP(host) === 0 ? alternating(await lookUp()) : [host];
   signal.throwIfAborted();
   return firstConnected(
     addresses.map((address) => () => connect({ host: address, port, noDelay: true })),
