@@ -12,7 +12,7 @@ export {
   type NewUser,
 } from './access-file.ts';
 export { suggestDefaults, type SuggestedDefaults } from './suggested-defaults.ts';
-export { collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
+export { answersError, collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
 export { setupErrors, SetupError } from './errors.ts';
 export { writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
 export { floatingIn } from './floating-address.ts';
@@ -38,6 +38,7 @@ export { authorityFiles, expiryFor } from '../io/certificates/index.ts';
 export {
   keyElsewhereFile,
   newAuthorityFiles,
+  presentChoices,
   renewedCertificateFiles,
   sendKeyFile,
 } from './renew-certificates.ts';
@@ -51,3 +52,4 @@ export { FLAGS, questions, type Answers, type Flag, type InitQuestion } from './
 export { WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';
 export { hasProfileVariables, newSecrets, witnessPairFrom, writeProfilesFrom } from './container.ts';
 export { serviceUser } from './service-user.ts';
+export { choicesIn, KEY_TYPES, type CertificateChoices } from '../io/certificates/index.ts';

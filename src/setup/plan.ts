@@ -10,7 +10,13 @@ import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { otherServer, SERVERS, byJmsProtocol, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
-import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
+import {
+  newAuthority,
+  serverCertificate,
+  type IssuedCertificate,
+  USUAL_CHOICES,
+  type CertificateChoices,
+} from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { floatingIn } from './floating-address.ts';
 import { PORT_OFFSET_MAX, portsAt, chosenListeners } from './free-ports.ts';
@@ -50,12 +56,14 @@ export type PairSeed = Readonly<z.infer<typeof pairSeedSchema>>;
 export function newPair(
   answers: Answers,
   portOffset = 0,
+  chosen: Partial<CertificateChoices> = {},
 ): Readonly<{ for: Record<ServerName, PairSeed>; authority: IssuedCertificate | null }> {
   const { name, clients, primary, secondary } = answers;
   const floating = floatingIn(answers.floating).map(({ address }) => address);
   const hosts = certificateHosts(clients.split(' '), [primary, secondary, ...floating]);
   const secret = randomBytes(24).toString('base64url');
-  const authority = answers.tls === 'yes' ? newAuthority(`${name} servers`) : null;
+  const choices = { ...USUAL_CHOICES, ...chosen };
+  const authority = answers.tls === 'yes' ? newAuthority(`${name} servers`, choices.keyType) : null;
   const of = (server: ServerName): PairSeed => ({
     server,
     answers,
@@ -66,7 +74,7 @@ export function newPair(
         ? null
         : {
             authority: authority.certificate,
-            own: serverCertificate(authority, `${name} ${server}`, hosts),
+            own: serverCertificate(authority, `${name} ${server}`, hosts, choices),
           },
   });
   return { for: { primary: of('primary'), secondary: of('secondary') }, authority };

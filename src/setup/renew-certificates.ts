@@ -2,6 +2,7 @@
  * Renews the certificates of both servers of a pair, signed by the pair's own authority. Needed before the old ones
  * expire, or when addresses have changed.
  */
+import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { errorCode, errorText } from '../base/index.ts';
 import { readTextFile, webAddressHosts, type Profile } from '../profile/index.ts';
@@ -12,6 +13,9 @@ import {
   newAuthority,
   serverCertificate,
   type IssuedCertificate,
+  choicesIn,
+  USUAL_CHOICES,
+  type CertificateChoices,
 } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { certificateFiles, certificateHosts, OPEN, SECRET, type PlannedFile } from './plan.ts';
@@ -26,26 +30,41 @@ export async function renewedCertificateFiles(
   directory: string,
   profiles: PairProfiles,
   keyFile = authorityFiles(directory).key,
+  chosen: Partial<CertificateChoices> = {},
 ): Promise<PlannedFile[]> {
   const authority = await readAuthority(directory, keyFile);
   const named = await renewable(profiles, authority.certificate);
-  return named.flatMap((profile) => issuedFiles(authority, profile, profiles));
+  const choices = { ...(await presentChoices(profiles)), ...chosen };
+  return named.flatMap((profile) => issuedFiles(authority, profile, profiles, choices));
 }
 
 /** Returns the files of a new authority and its certificates, after copies of the present authority. */
-export async function newAuthorityFiles(directory: string, profiles: PairProfiles): Promise<PlannedFile[]> {
+export async function newAuthorityFiles(
+  directory: string,
+  profiles: PairProfiles,
+  chosen: Partial<CertificateChoices> = {},
+): Promise<PlannedFile[]> {
   const files = authorityFiles(directory);
   const [certificate, key] = await Promise.all([textOf(files.certificate), textOf(files.key)]);
   const named = await renewable(profiles, certificate ?? '');
   const now = new Date().toISOString().replaceAll(/\D/g, '').slice(0, 14);
+  const choices = { ...(await presentChoices(profiles)), ...chosen };
   // Clients can trust both authorities for a while only if their names differ.
-  const authority = newAuthority(`${profiles.primary.pair.name} servers ${now}`);
+  const authority = newAuthority(`${profiles.primary.pair.name} servers ${now}`, choices.keyType);
   return [
     ...(certificate ? [{ path: `${files.certificate}.before-${now}`, text: certificate, mode: OPEN }] : []),
     ...(key ? [{ path: `${files.key}.before-${now}`, text: key, mode: SECRET }] : []),
     ...certificateFiles({ certificateFile: files.certificate, keyFile: files.key }, authority),
-    ...named.flatMap((profile) => issuedFiles(authority, profile, profiles)),
+    ...named.flatMap((profile) => issuedFiles(authority, profile, profiles, choices)),
   ];
+}
+
+/** Returns those of the newest certificate on this machine, because the file for the other server may be an old copy. */
+export async function presentChoices({ primary, secondary }: PairProfiles): Promise<CertificateChoices> {
+  const texts = await Promise.all([primary, secondary].map(({ tls }) => textOf(tls.certificateFile)));
+  const startOf = (text: string): number => Date.parse(new X509Certificate(text).validFrom);
+  const [newest] = texts.flatMap((text) => text || []).sort((a, b) => startOf(b) - startOf(a));
+  return newest === undefined ? USUAL_CHOICES : choicesIn(newest);
 }
 
 /** The file that makes the server send ca.key once the other one is in sync. */
@@ -81,6 +100,7 @@ export function issuedFiles(
   authority: IssuedCertificate,
   { server, pair, tls }: Profile,
   { primary, secondary }: PairProfiles,
+  choices: CertificateChoices,
 ): PlannedFile[] {
   // Each profile has the addresses under which clients and operators reach the other server.
   const peers = [secondary.peer, primary.peer];
@@ -96,7 +116,7 @@ export function issuedFiles(
       ...peers.flatMap(({ webAddress }) => webAddressHosts(webAddress)),
     ],
   );
-  return certificateFiles(tls, serverCertificate(authority, `${pair.name} ${server}`, hosts));
+  return certificateFiles(tls, serverCertificate(authority, `${pair.name} ${server}`, hosts, choices));
 }
 
 export const hasCertificate = ({ tls }: Profile): boolean => tls.certificateFile !== '' && tls.keyFile !== '';

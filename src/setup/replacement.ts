@@ -27,6 +27,7 @@ import {
   readAuthority,
   textOf,
   type PairProfiles,
+  presentChoices,
 } from './renew-certificates.ts';
 import type { Replacement } from './replacement-file.ts';
 
@@ -149,7 +150,10 @@ async function certificateFor(
   if (authority !== null) {
     const foreign = await Promise.all([tls, own.tls].map((one) => foreignFiles(one, authority.certificate)));
     if (foreign.flat().length === 0)
-      return { ...nothing, files: issuedFiles(authority, profiles[server], profiles) };
+      return {
+        ...nothing,
+        files: issuedFiles(authority, profiles[server], profiles, await presentChoices(profiles)),
+      };
   }
   const host = own.peer.clientHost || own.peer.host;
   for (const source of [tls, own.tls]) {

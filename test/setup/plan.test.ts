@@ -159,6 +159,29 @@ test(
   },
 );
 
+test('further names and RSA keys last through renewals, until others are chosen', async () => {
+  const { share, ...at } = await place();
+  const { authority, for: pair } = newPair(answersWith(share), 0, {
+    keyType: 'rsa',
+    names: ['*.mq.test', '203.0.113.7'],
+  });
+  await writeNewFiles(filesFor(pair.primary, at), at);
+  await writeFile(join(at.directory, 'ca.key'), authority.key);
+  const ca = new X509Certificate(authority.certificate);
+  const renewed = async (chosen = {}) => {
+    await overwriteFiles(
+      await renewedCertificateFiles(at.directory, await profilesIn(at), undefined, chosen),
+    );
+    const found = new X509Certificate(await readFile(join(at.directory, 'secondary/server.crt')));
+    expect(found.verify(ca.publicKey)).toBe(true);
+    return [found.publicKey.asymmetricKeyType, found.checkHost('a.mq.test'), found.checkIP('203.0.113.7')];
+  };
+  expect(ca.publicKey.asymmetricKeyType).toBe('rsa');
+  expect(await renewed()).toEqual(['rsa', '*.mq.test', '203.0.113.7']);
+  expect(await renewed({ keyType: 'ec' })).toEqual(['ec', '*.mq.test', '203.0.113.7']);
+  expect(await renewed({ names: [] })).toEqual(['ec', undefined, undefined]);
+});
+
 test('certificates and keys of another authority are never replaced, and then nothing else is either', async () => {
   const { share, ...at } = await place();
   const { authority, for: pair } = newPair(answersWith(share));

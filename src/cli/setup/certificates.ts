@@ -9,6 +9,9 @@ import {
   newAuthorityFiles,
   overwriteFiles,
   renewedCertificateFiles,
+  choicesIn,
+  presentChoices,
+  type CertificateChoices,
 } from '../../setup/index.ts';
 import { readFromBoth } from '../access/active-server.ts';
 import { ServerRefusal } from '../errors.ts';
@@ -23,8 +26,11 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { refuseCopy } from '../copied-profile.ts';
+import { readTextFile } from '../../profile/index.ts';
+import { certificateOptions, choicesOf, type CertificateOptions } from './certificate-options.ts';
 
 type CertificatesOptions = TargetOptions &
+  CertificateOptions &
   Readonly<{
     fingerprint?: true;
     caKey?: string;
@@ -54,6 +60,8 @@ export function addCertificatesCommand(program: Command): void {
   );
   for (const [name, [flags, meaning]] of Object.entries(MODES))
     command.addOption(new Option(flags, meaning).conflicts(Object.keys(MODES).filter((one) => one !== name)));
+  for (const option of certificateOptions())
+    command.addOption(option.conflicts(['fingerprint', 'copyKey', 'keyElsewhere']));
   command.option('--yes', 'do not ask', false).action(async (options: CertificatesOptions) => {
     const profile = await savedProfileOf('primary', { ...options, set: [] }).catch(() => null);
     if (profile !== null && !options.fingerprint) refuseCopy(profile, 'certificates');
@@ -78,8 +86,13 @@ async function renew(options: CertificatesOptions): Promise<string[]> {
     secondary: await savedProfileOf('secondary', options),
   };
   const files = await (newAuthority
-    ? newAuthorityFiles(directory, profiles)
-    : renewedCertificateFiles(directory, profiles, caKey === undefined ? undefined : resolve(caKey)));
+    ? newAuthorityFiles(directory, profiles, choicesOf(options))
+    : renewedCertificateFiles(
+        directory,
+        profiles,
+        caKey === undefined ? undefined : resolve(caKey),
+        choicesOf(options),
+      ));
   if (newAuthority)
     await requireConfirmation(
       'Once a server has reloaded its certificates, clients can connect to it only with the new ca.crt.',
@@ -91,15 +104,27 @@ async function renew(options: CertificatesOptions): Promise<string[]> {
   return [
     'Created new certificates in these files:',
     ...paths.map((path) => `  ${path}`),
+    ...(await choiceLines(directory, await presentChoices(profiles))),
     ...(newAuthority
       ? [
           "Give ca.crt to all clients. Copy it and both servers' files to the same paths on the other machine.",
           'Then run lockstep reload on both machines, and lockstep certificates --copy-key here.',
         ]
       : [
-          "Copy the other server's files to the same paths on its machine, or run this command there too.",
+          "Copy the other server's files to the same paths on its machine, or run this command there too, with the same options.",
           'Then run lockstep reload on both machines.',
         ]),
+  ];
+}
+
+async function choiceLines(directory: string, { keyType, names }: CertificateChoices): Promise<string[]> {
+  const authority = choicesIn(await readTextFile(authorityFiles(directory).certificate));
+  return [
+    ...(names.length === 0 ? [] : [`They have these further names: ${names.join(', ')}.`]),
+    ...(keyType === 'rsa' ? ['They have RSA keys.'] : []),
+    ...(keyType === 'rsa' && authority.keyType !== 'rsa'
+      ? ["But ca.crt has an elliptic key. If a device can't verify that, add --new-authority."]
+      : []),
   ];
 }
 

@@ -32,8 +32,10 @@ import {
   type Answers,
   type Flag,
   type Replacement,
+  answersError,
 } from '../../setup/index.ts';
 import { readTextFile, isLoopbackHost } from '../../profile/index.ts';
+import { certificateOptions, choicesOf, type CertificateOptions } from './certificate-options.ts';
 import { InstancePlanner } from './instance-planner.ts';
 import { stepsAfterInit, stepsAfterJoin, stepsAfterReplacement } from './init-hints.ts';
 import { terminalPrompter } from './prompt.ts';
@@ -42,7 +44,8 @@ import { requireFeature } from '../../io/platform/index.ts';
 
 type InitOptions = Readonly<
   Partial<Record<Flag, string>> & { from?: string; directory?: string; portOffset?: number }
->;
+> &
+  CertificateOptions;
 
 export function addInitCommand(program: Command): void {
   const command = program
@@ -50,6 +53,7 @@ export function addInitCommand(program: Command): void {
     .description('set up a pair on two machines with a share or a witness; with a new --name, add a pair');
   for (const flag of FLAGS)
     command.option(`--${flag} <answer>`, questions.find((question) => question.flag === flag)?.text);
+  for (const option of certificateOptions()) command.addOption(option.conflicts('from'));
   command
     .option(
       '--from <file>',
@@ -85,10 +89,7 @@ function parsePortOffset(typed: string): number {
   return Number(typed);
 }
 
-async function initFirstMachine(
-  { portOffset, ...given }: InitOptions,
-  planner: InstancePlanner,
-): Promise<void> {
+async function initFirstMachine(given: InitOptions, planner: InstancePlanner): Promise<void> {
   planner.checkName(given.name);
   // Reports an unreadable profile before the first question.
   planner.summaries();
@@ -97,12 +98,16 @@ async function initFirstMachine(
   const answers = await collectAnswers({ given, machine: thisMachine, prompter, suggested }).finally(() =>
     prompter?.close(),
   );
-  await planner.exclusively((now) => createPair(answers, portOffset, now));
+  if (answers.tls === 'no' && Object.keys(choicesOf(given)).length > 0)
+    throw answersError([
+      '--certificate-names, --key-type: without TLS, the pair has no certificates. Use --tls yes',
+    ]);
+  await planner.exclusively((now) => createPair(answers, given, now));
 }
 
 async function createPair(
   answers: Answers,
-  portOffset: number | undefined,
+  { portOffset, ...given }: InitOptions,
   planner: InstancePlanner,
 ): Promise<void> {
   const server = answers.on === 'secondary' ? 'secondary' : 'primary';
@@ -114,7 +119,7 @@ async function createPair(
   const neighbours = { pairs, isListening: listeningAt(answers[server]) };
   const offset = portOffset ?? (pairs.length === 0 ? 0 : await freeOffset(neighbours));
   await checkPorts({ offset, hasTls: answers.tls === 'yes', answers, isFromSeed: false }, neighbours);
-  const pair = newPair(answers, offset);
+  const pair = newPair(answers, offset, choicesOf(given));
   const seedFile = join(newInstance.directory, `for-${other}.yaml`);
   const key = pair.authority?.key;
   await writeNewFiles(

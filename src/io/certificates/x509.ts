@@ -1,9 +1,9 @@
 /**
- * Writes certificates with P-256 keys, and ECDSA with SHA-256. Node makes the keys and signatures. This module writes
+ * Writes certificates with P-256 or RSA keys, signed with SHA-256. Node makes the keys and signatures. This module writes
  * only the envelope, and never reads one.
- * Source: RFC 5280 §4, RFC 5480, X.690.
+ * Source: RFC 5280 §4, RFC 5480, RFC 4055 §5, X.690.
  */
-import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { addressBytes } from './address.ts';
 
@@ -22,6 +22,8 @@ export const TRUE = der(0x01, [0xff]);
 /** Object identifiers in their DER encoding. */
 const OID = {
   ecdsaWithSha256: [0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02],
+  rsaWithSha256: [0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x0b],
+  comment: [0x60, 0x86, 0x48, 0x01, 0x86, 0xf8, 0x42, 0x01, 0x0d],
   commonName: [0x55, 0x04, 0x03],
   subjectKey: [0x55, 0x1d, 0x0e],
   keyUsage: [0x55, 0x1d, 0x0f],
@@ -33,7 +35,10 @@ const OID = {
 } as const;
 export const oid = (name: keyof typeof OID): Buffer => der(0x06, OID[name]);
 
-const ALGORITHM = sequence(oid('ecdsaWithSha256'));
+export const KEY_TYPES = ['ec', 'rsa'] as const;
+export type KeyType = (typeof KEY_TYPES)[number];
+
+const ALGORITHMS = { ec: sequence(oid('ecdsaWithSha256')), rsa: sequence(oid('rsaWithSha256'), der(0x05)) };
 const nameOf = (...common: readonly string[]): Buffer =>
   sequence(...common.map((name) => der(0x31, sequence(oid('commonName'), der(0x0c, Buffer.from(name))))));
 export const extension = (name: keyof typeof OID, value: Buffer, isCritical = false): Buffer =>
@@ -69,11 +74,12 @@ type Content = Readonly<{
 
 export function signCertificate({ subject, issuer, days, extensions, publicKey, signer }: Content): string {
   const now = Date.now();
+  const algorithm = ALGORITHMS[createPrivateKey(signer).asymmetricKeyType === 'rsa' ? 'rsa' : 'ec'];
   const content = sequence(
     der(0xa0, der(0x02, [2])),
     // The serial number is positive and has no leading zero.
     der(0x02, [0x40 | (randomBytes(1).readUInt8() & 0x3f)], randomBytes(15)),
-    ALGORITHM,
+    algorithm,
     nameOf(issuer),
     // Valid from yesterday, because the clocks of some devices are slow.
     sequence(timeOf(now - DAY_MS), timeOf(now + days * DAY_MS)),
@@ -82,14 +88,16 @@ export function signCertificate({ subject, issuer, days, extensions, publicKey, 
     der(0xa3, sequence(...extensions)),
   );
   const signature = sign('sha256', content, signer);
-  return new X509Certificate(sequence(content, ALGORITHM, der(0x03, [0], signature))).toString();
+  return new X509Certificate(sequence(content, algorithm, der(0x03, [0], signature))).toString();
 }
 
-export function newKey(): { key: string; publicKey: Buffer } {
-  const { privateKey, publicKey } = generateKeyPairSync('ec', {
-    namedCurve: 'P-256',
-    publicKeyEncoding: { type: 'spki', format: 'der' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  });
-  return { key: privateKey, publicKey };
+export function newKey(type: KeyType = 'ec'): { key: string; publicKey: Buffer } {
+  const { privateKey, publicKey } =
+    type === 'rsa'
+      ? generateKeyPairSync('rsa', { modulusLength: 2048 })
+      : generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  return {
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    publicKey: publicKey.export({ type: 'spki', format: 'der' }),
+  };
 }

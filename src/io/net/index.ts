@@ -6,7 +6,7 @@ export { Interfaces } from './interfaces.ts';
 export { probePort } from './port-probe.ts';
 export { AcceptLimits } from './accept-limits.ts';
 export { Certificates, shownFor, type Validity } from './tls/certificates.ts';
-export { identityOf, nameOf, type CertificateList } from './tls/chain.ts';
+export { hasName, identityOf, nameOf, type CertificateList } from './tls/chain.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
 export { onUpgrade } from './web-socket/upgrade.ts';

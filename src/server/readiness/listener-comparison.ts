@@ -1,6 +1,5 @@
 /** Evaluates the need `listeners`: whether this server's listeners would accept the clients of the other server. */
 import { createHash, type X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import * as z from 'zod';
 import { otherServer, required, type SlicedWork } from '../../base/index.ts';
 import type { UnmetNeed } from '../../core/pair/index.ts';
@@ -13,6 +12,7 @@ import {
   shownFor,
   type CertificateList,
   type Certificates,
+  hasName,
 } from '../../io/net/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { accepts } from '../clients/address-monitor.ts';
@@ -20,6 +20,8 @@ import { accepts } from '../clients/address-monitor.ts';
 /** `issuer`: the highest authority of its chain, which clients usually trust. */
 const identitySchema = z.object({
   isForServers: z.boolean(),
+  /** The last release does not report it. */
+  key: z.string().optional(),
   issuer: z.object({ name: z.string(), keyId: z.string() }),
 });
 
@@ -108,8 +110,8 @@ export function* listenersReportOf(own: OwnListeners, clientHost: string): Slice
 }
 
 function reportOf(shown: CertificateList): IdentityReport {
-  const { isForServers, issuers } = identityOf(shown);
-  return { isForServers, issuer: required(issuers.at(-1), 'an issuer') };
+  const { isForServers, key, issuers } = identityOf(shown);
+  return { isForServers, key, issuer: required(issuers.at(-1), 'an issuer') };
 }
 
 type Content = Pick<TlsReport, 'names' | 'usual' | 'sni'> &
@@ -151,11 +153,6 @@ function keyDigestOf(authority: X509Certificate): string {
     return authority.fingerprint256;
   }
 }
-
-const hasName = ([certificate]: CertificateList, host: string): boolean =>
-  (isIP(host) === 0
-    ? certificate.checkHost(host.replace(/^\*/, 'any'))
-    : certificate.checkIP(host.replace(/%.*/, ''))) !== undefined;
 
 const covers = ({ current }: Certificates, host: string): boolean => hasName(shownFor(current, host), host);
 
@@ -290,11 +287,16 @@ function identityMismatch(
   shown: CertificateList,
   theirs: IdentityReport,
 ): Mismatch | null {
-  const { isForServers, issuers } = identityOf(shown);
+  const { isForServers, key, issuers } = identityOf(shown);
   if (theirs.isForServers && !isForServers)
     return {
       why: `${what} is not meant for servers`,
       remedy: `install one with the purpose serverAuth ${reloadOn(profile)}`,
+    };
+  if (isStandby && theirs.key !== undefined && !isKnownToClientsOf(key, theirs.key))
+    return {
+      why: `${what} has a key of the type ${key}, which some devices don't know. That of the ${otherServer(profile.server)} has ${theirs.key}`,
+      remedy: `install a certificate with the same type of key ${reloadOn(profile)}`,
     };
   if (!isStandby || issuers.some((issuer) => isSameIssuer(issuer, theirs.issuer))) return null;
   const [ownName, theirName] = [reportOf(shown).issuer.name, theirs.issuer.name];
@@ -303,6 +305,10 @@ function identityMismatch(
     remedy: `install a certificate from the same authority, with its whole chain, ${reloadOn(profile)}`,
   };
 }
+
+/** All clients know RSA, and all that know other elliptic keys know P-256. */
+const isKnownToClientsOf = (own: string, theirs: string): boolean =>
+  own === theirs || own === 'RSA' || (own === 'P-256' && theirs !== 'RSA');
 
 const isSameIssuer = (a: IdentityReport['issuer'], b: IdentityReport['issuer']): boolean =>
   a.name === b.name && (a.keyId === b.keyId || a.keyId === '' || b.keyId === '');
@@ -316,16 +322,19 @@ function uncoveredName(
 ): string | undefined {
   const { yourClientHost, yourHost } = theirs;
   if (coversClientHost && yourClientHost !== '' && !covers(loaded, yourClientHost)) return yourClientHost;
-  const leadsTo = (name: string, hosts: readonly string[]): boolean =>
-    hosts.includes(name) || hosts.flatMap(addressesOf).some((address) => addressesOf(name).includes(address));
-  const theirHosts = [profile.peer.clientHost, profile.peer.host];
-  const isTheirName = (name: string): boolean => name === profile.peer.clientHost && name !== yourClientHost;
-  const leadsHere = (name: string): boolean =>
-    !isTheirName(name) && leadsTo(name, [...floatingOf(profile), ...ownAddresses, yourClientHost, yourHost]);
+  const floating = floatingOf(profile);
+  const here = [...ownAddresses, ...[yourClientHost, yourHost].flatMap(addressesOf)];
+  // A name that leads nowhere, or to only one server, may be out of date or the other server's own.
+  const leadsToBoth = (name: string): boolean => {
+    const addresses = addressesOf(name);
+    const own = addresses.filter((address) => here.includes(address));
+    const isTheirName = name === profile.peer.clientHost && name !== yourClientHost;
+    const isShared = own.length > 0 && own.length < addresses.length;
+    return !isTheirName && (isShared || addresses.some((address) => floating.includes(address)));
+  };
   const uncoveredNames = names.filter((name) => !covers(loaded, name));
-  // The usual certificate has the other server's own names too. Those in the directory are rarely its own.
   return (
-    uncoveredNames.slice(0, LOOKUPS_MAX).find(leadsHere) ??
-    uncoveredHosts.slice(0, LOOKUPS_MAX).find((name) => leadsHere(name) || !leadsTo(name, theirHosts))
+    uncoveredHosts.find((name) => loaded.current.shownByHost.has(name)) ??
+    [...uncoveredNames.slice(0, LOOKUPS_MAX), ...uncoveredHosts.slice(0, LOOKUPS_MAX)].find(leadsToBoth)
   );
 }

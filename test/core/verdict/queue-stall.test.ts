@@ -17,8 +17,8 @@ const hung = {
 };
 
 test.each([
-  [{}, /for 1 min; check that program/],
-  [{ prefetchMax: 6 }, /for 1 min; check that program/],
+  [{}, /for 60 s; check that program/],
+  [{ prefetchMax: 6 }, /for 60 s; check that program/],
   [{ prefetchMax: 5 }, /prefetchMax of 5 lets it have no more/],
   [{ ownObstacle: () => 'commits' }, /^the pair's commits have stalled/],
   [{ ownObstacle: () => 'memory' }, /^the server is nearly out of memory/],

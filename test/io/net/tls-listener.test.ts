@@ -75,6 +75,33 @@ describe('the certificate of the server', () => {
     },
   );
 
+  test.each([
+    {
+      flags: '-tls1_2 -cipher ECDHE-RSA-AES128-GCM-SHA256',
+      cause: 'has an elliptic key (P-256). Some devices know only RSA',
+    },
+    { flags: '-tls1_3 -sigalgs rsa_pss_rsae_sha256', cause: 'Some devices know only RSA' },
+    {
+      flags: '-tls1_2 -servername mq.test -verify_hostname mq.test',
+      cause: 'it has connected to "mq.test", and',
+    },
+    {
+      flags: '-tls1_3 -servername mq.test -verify_hostname mq.test',
+      cause: 'it has connected to "mq.test", and',
+    },
+  ])(
+    'the log names the cause for a client with $flags',
+    { tags: ['integration'] },
+    async ({ flags, cause }) => {
+      const authority = TestAuthority.create();
+      const port = await openPort(TLS, { authority });
+      const words = `s_client -connect 127.0.0.1:${port.port} -verify_return_error -CAfile ${authority.certificateFile} ${flags}`;
+      await once(spawn('openssl', words.split(' '), { stdio: 'ignore' }), 'close');
+      await until(() => codes(port).length > 0);
+      expect(said(port, 'LS_TLS_HANDSHAKE')).toContain(cause);
+    },
+  );
+
   test('one that has expired is shown, with a warning, and clients refuse it', async () => {
     const authority = TestAuthority.create();
     const port = await openPort(TLS, { authority, tls: authority.issueLocal('localhost', { days: -1 }) });

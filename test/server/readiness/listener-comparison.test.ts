@@ -33,6 +33,7 @@ const DNS: Readonly<Record<string, string[]>> = {
   'a.test': ['10.0.0.1'],
   'alias-of-a.test': ['10.0.0.1'],
   'b.test': ['10.0.0.2'],
+  'alias-of-b.test': ['10.0.0.2'],
   'both.test': ['10.0.0.1', '10.0.0.2'],
   'floating.test': ['10.0.0.10'],
 };
@@ -131,6 +132,18 @@ const OFFICE_CERTIFICATE = signCertificate({
   extensions: [extension('basicConstraints', sequence(TRUE), true)],
 });
 
+function withKeys(...types: ('rsa' | 'ec')[]): Sets {
+  const [authority, { directory }] = [newAuthority('Plant'), TestAuthority.create()];
+  const [primary, secondary] = types.map((keyType, n) => {
+    const issued = serverCertificate(authority, 'server', Object.values(NAMES), { keyType, names: [] });
+    const files = { certificateFile: join(directory, `${n}.crt`), keyFile: join(directory, `${n}.key`) };
+    writeFileSync(files.certificateFile, issued.certificate);
+    writeFileSync(files.keyFile, issued.key);
+    return filesOf(files);
+  });
+  return { primary, secondary };
+}
+
 const otherIssuer = (): string[] => filesOf(TestAuthority.create('Other').issue('b', { names: ['b.test'] }));
 
 test.each<[string, (authority: TestAuthority) => Sets]>([
@@ -152,6 +165,12 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
       secondary: filesOf(TestAuthority.create().selfSigned('b')),
     }),
   ],
+  [
+    'the other server has a name in its directory that leads nowhere',
+    () => ({ primary: sniFor('public.test') }),
+  ],
+  ['the other certificate has an earlier name of this server', (ca) => primaryWith(ca, 'alias-of-b.test')],
+  ['only this server has an RSA key', () => withKeys('ec', 'rsa')],
   ['the other server has its own name in its directory', () => ({ primary: sniFor('alias-of-a.test') })],
   [
     'a wildcard covers a host of the other directory',
@@ -205,7 +224,8 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
   ['no certificate for floating.test', (ca) => primaryWith(ca, 'floating.test')],
   ['no certificate for both.test', (ca) => primaryWith(ca, 'both.test')],
   ['no certificate for b.test', (ca) => ({ secondary: filesOf(ca.issue('copy', { names: ['a.test'] })) })],
-  ['no certificate for devices.test', () => ({ primary: sniFor('devices.test') })],
+  ['no certificate for both.test', () => ({ primary: sniFor('both.test') })],
+  ["the type P-256, which some devices don't know. That of the primary has RSA", () => withKeys('rsa', 'ec')],
   ['leads to CN=Other, and that of the primary to CN=Lockstep tests', () => ({ secondary: otherIssuer() })],
   [
     'client certificates from CN=Devices',

@@ -4,6 +4,7 @@
  * Source: RFC 8446 §4.4.2.
  */
 import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 
 export type CertificateList = readonly [X509Certificate, ...X509Certificate[]];
@@ -61,6 +62,8 @@ const AUTHORITY_KEY_ID = /0603551d23(?:0101..)?04(?:81)?..30(?:81)?..8014(.{40})
 type ServerIdentity = Readonly<{
   /** False if its purposes leave out that of a server. */
   isForServers: boolean;
+  /** `RSA`, or the curve of an elliptic key. */
+  key: string;
   /** The authorities of which a client must trust one, with the highest last. */
   issuers: readonly Issuer[];
 }>;
@@ -73,8 +76,25 @@ export function identityOf(certificates: CertificateList): ServerIdentity {
   // Node's `keyUsage` is the extended one, and is absent if any purpose is allowed.
   const { keyUsage: purposes = SERVER_PURPOSES } = certificate as Partial<X509Certificate>;
   const isForServers = purposes.some((purpose) => SERVER_PURPOSES.includes(purpose));
-  return { isForServers, issuers: issuersOf(chainOf(certificates)) };
+  return { isForServers, key: keyOf(certificate), issuers: issuersOf(chainOf(certificates)) };
 }
+
+const CURVES: Readonly<Record<string, string>> = {
+  prime256v1: 'P-256',
+  secp384r1: 'P-384',
+  secp521r1: 'P-521',
+};
+
+function keyOf({ publicKey }: X509Certificate): string {
+  const curve = publicKey.asymmetricKeyDetails?.namedCurve;
+  return curve === undefined ? (publicKey.asymmetricKeyType ?? '').toUpperCase() : (CURVES[curve] ?? curve);
+}
+
+/** `host`: a name, a wildcard or an address. */
+export const hasName = ([certificate]: CertificateList, host: string): boolean =>
+  (isIP(host) === 0
+    ? certificate.checkHost(host.replace(/^\*/, 'any'))
+    : certificate.checkIP(host.replace(/%.*/, ''))) !== undefined;
 
 /**
  * All public authorities count as the same, because clients get them as a set. So do all certificates that have signed

@@ -10,6 +10,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { protocolOpenedBy, PROTOCOLS, type ProtocolName } from '../../../base/index.ts';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
 import { connectionKey } from '../../tls-port/index.ts';
+import { whyHandshakeFailed } from './handshake-failure.ts';
 import { contextFor, type Certificates, type CertificateSet } from './certificates.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
 
@@ -26,6 +27,8 @@ export type TlsEvents = Readonly<{
   /** The client's certificate was not accepted. The connection is still open. */
   untrusted: (why: string) => void;
 }>;
+
+const namesAskedFor = new WeakMap<Socket, string>();
 
 export class TlsAcceptor {
   readonly #certificates: Certificates;
@@ -85,7 +88,12 @@ export class TlsAcceptor {
   #serverFor(set: CertificateSet): Server {
     const server = createServer({
       ...set.usual,
-      SNICallback: (host, chosen) => chosen(null, contextFor(set, host) ?? undefined),
+      SNICallback(this: TLSSocket, host, chosen) {
+        namesAskedFor.set(this, host);
+        // A socket keeps the addresses that were read, even after a reset.
+        connectionKey(this);
+        chosen(null, contextFor(set, host) ?? undefined);
+      },
       requestCert: this.#certificates.options.clientCertificates !== 'none',
       // The certificate is checked below, where the client's name is still available for the message.
       rejectUnauthorized: false,
@@ -103,7 +111,10 @@ export class TlsAcceptor {
       else events.untrusted(error);
     });
     server.on('tlsClientError', (error, secured) => {
-      const why = whyFailed(error);
+      const why = whyHandshakeFailed(error, set, {
+        name: namesAskedFor.get(secured),
+        address: secured.localAddress,
+      });
       if (why !== null) this.#take(secured)?.failed(why);
     });
     return server;
@@ -167,28 +178,5 @@ function whyUntrusted(secured: TLSSocket): string {
       return 'it was not signed by an authority in tls.clientCaFile';
     default:
       return code;
-  }
-}
-
-/** Null if the client closed the connection silently, as port scanners and balancers' health checks do. */
-function whyFailed(error: Error & { code?: string; reason?: string }): string | null {
-  switch (error.code) {
-    case 'ECONNRESET':
-    case 'EPIPE':
-      return null;
-    case 'ERR_SSL_HTTP_REQUEST':
-    case 'ERR_SSL_WRONG_VERSION_NUMBER':
-    case 'ERR_SSL_UNEXPECTED_MESSAGE':
-      return 'it did not send TLS';
-    case 'ERR_SSL_UNSUPPORTED_PROTOCOL':
-      return 'it does not support the TLS version in tls.minVersion or a later one';
-    case 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA':
-    case 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE':
-    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN':
-      return "it does not trust this server's certificate. Install the certificate of the signing authority on the client";
-    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED':
-      return "it considers this server's certificate expired";
-    default:
-      return error.reason ?? error.code ?? error.message;
   }
 }
