@@ -10,6 +10,7 @@ import type { Authentication, Connect } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { isMarkedUtf8 } from '../property-reader.ts';
 import { isServerReason, REASON, type Reason } from '../reasons.ts';
+import { storedProperties } from './stored-properties.ts';
 import { ifWithinSize, type SessionClient } from './client.ts';
 import type { ClientReply, NegotiatedSettings } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';
@@ -93,7 +94,7 @@ export function openSessionOp(
           : {
               failoverDelayMs,
               ...will,
-              properties: stamp?.(will.properties) ?? will.properties,
+              properties: storedProperties(will, level, limits, stamp),
               expirySeconds: cappedExpiry(will.expirySeconds, limits.messageExpirySecondsMax),
             },
     },

@@ -27,6 +27,8 @@ export type SessionLimits = Readonly<{
   subscriptionsMax: number;
   /** For MQTT 3.1.1, which can't refuse a message that the rules deny. */
   whenDenied: 'disconnect' | 'drop';
+  /** For MQTT 3.1.1, which can't mark a payload as text. */
+  untypedPayload: 'bytes' | 'text';
   capabilities: Capabilities;
 }>;
 

@@ -15,6 +15,7 @@ import { mqttErrors, MqttViolation, unexpected } from '../errors.ts';
 import type { Ack, Publish } from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
+import { storedProperties } from './stored-properties.ts';
 import { InboundAliases } from './aliases.ts';
 import { replyTo, type SessionClient, type ClientSession } from './client.ts';
 import type { ClientReply, PendingAck, SessionEffect, AckVerdict } from './effect.ts';
@@ -355,7 +356,12 @@ export class PublishHandler {
 
   #contentOf(packet: Publish, address: string, now: number): MessageContent {
     const { payload, qos, isRetained } = packet;
-    const properties = this.#deps.permissions().stamp?.(packet.properties) ?? packet.properties;
+    const properties = storedProperties(
+      packet,
+      this.#client.writer.level,
+      this.#deps.limits,
+      this.#deps.permissions().stamp,
+    );
     const expiresAt = packet.expirySeconds === null ? null : now + packet.expirySeconds * 1000;
     return this.#deps.admission.withTimes({ address, payload, qos, isRetained, properties, expiresAt }, now);
   }

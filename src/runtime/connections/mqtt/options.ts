@@ -107,6 +107,12 @@ export const mqttOptions = {
     "Handling of a message with QoS 1 or 2 that the rules deny, if its client has MQTT 3.1 or 3.1.1, which can't report that. disconnect: the client is disconnected without an acknowledgement, so that it keeps the message. drop: the message is acknowledged and dropped, as in Mosquitto.",
     { relation: 'same' },
   ),
+  untypedPayload: choice(
+    'bytes',
+    ['bytes', 'text'],
+    "What JMS programs get for a message of MQTT 3.1 or 3.1.1, which can't say what its payload is. bytes: a BytesMessage, as in ActiveMQ. text: a TextMessage, if it is UTF-8. MQTT 5 subscribers then see it marked as UTF-8.",
+    { relation: 'same' },
+  ),
   inFlightMax: count(100, 'Maximum number of unacknowledged QoS 1 and 2 messages to one client.', {
     min: 1,
     max: 65_535,
@@ -152,11 +158,15 @@ export type MqttOptions = Options<typeof mqttOptions>;
 /** Returns the limits that no client is told, so that they can change during a connection. */
 export const unannouncedLimitsOf = (
   options: MqttOptions,
-): Pick<SessionLimits, 'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'whenDenied'> => ({
+): Pick<
+  SessionLimits,
+  'messageExpirySecondsMax' | 'topic' | 'subscriptionsMax' | 'whenDenied' | 'untypedPayload'
+> => ({
   messageExpirySecondsMax: options.messageExpiryMax,
   topic: { bytesMax: options.topicSizeMax, levelsMax: options.topicLevelsMax },
   subscriptionsMax: options.subscriptionsMax,
   whenDenied: options.whenDenied,
+  untypedPayload: options.untypedPayload,
 });
 
 /** Returns the limits for clients, some of which they are told. */

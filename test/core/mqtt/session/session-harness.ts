@@ -30,6 +30,7 @@ export const limits: SessionLimits = {
   topic: { bytesMax: 65_535, levelsMax: 65_536 },
   subscriptionsMax: 1_000,
   whenDenied: 'disconnect',
+  untypedPayload: 'bytes',
   capabilities: { qosMax: 2, isRetainAvailable: true, assignsClientIds: true },
 };
 
