@@ -13,7 +13,7 @@ export const cliErrors = {
   LS_CLI_SERVER: (found: string) => `there is no server ${found}; use primary or secondary`,
   LS_CLI_WHICH: (command: string, hidden: string | null, isFirstMissing: boolean) =>
     hidden !== null
-      ? `which server? ${hidden} names it, but you don't have permission to read that file. Run the command as root, for example \`sudo lockstep status\``
+      ? `which server? ${hidden} names it, but you don't have permission to read that file. Run the command as root, for example \`sudo lockstep status\`. If this is a service, give its user the files: see docs/setup/install.md#systemd-without-a-package`
       : isFirstMissing
         ? 'which pair? This machine has no first pair, so each command needs --pair. `lockstep pairs` lists the names'
         : `which server? Name primary or secondary once, for example \`lockstep ${command} --on primary\`. If this machine does not belong to a pair yet, run \`lockstep init\`; commands then use the server on this machine. To try Lockstep on one machine, run \`lockstep pair\``,

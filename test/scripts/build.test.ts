@@ -68,7 +68,7 @@ test('a second build changes nothing, and says nothing', () => {
   expect(statSync(builtFile('main')).mtimeMs).toBe(before);
 });
 
-test('the package has the changelog and the licences, and no maps, declarations or sources', () => {
+test('the package has the changelog, the examples and the licences, and no maps, declarations or sources', () => {
   const listing = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
     encoding: 'utf8',
   });
@@ -78,6 +78,10 @@ test('the package has the changelog and the licences, and no maps, declarations 
       'CHANGELOG.md',
       'SECURITY.md',
       'docs/EMERGENCY.md',
+      ...execFileSync('git', ['ls-files', 'examples'], { encoding: 'utf8' })
+        .trim()
+        .split('\n')
+        .filter((path) => !path.includes('/.')),
       'dist/THIRD-PARTY-LICENSES.txt',
       'dist/sbom.cdx.json',
       'dist/cli/main.js',
