@@ -176,5 +176,7 @@ test('access: a rule says first whom it cuts off, in the console and the termina
     data: { name: 'nina', password: 'correct horse' },
   });
   expect(await signIn.json()).toMatchObject({ role: 'look' });
+  expect((await pair.run('operator set nina --role run --on', active)).code).toBe(0);
+  await page.getByRole('row', { name: 'nina' }).getByText('switch over').waitFor();
   await look(page, 'access');
 });

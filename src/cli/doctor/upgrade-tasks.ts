@@ -214,6 +214,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'after',
+    condition: 'a script sends plain passwords to `POST /operators`',
+    todo: 'Use at least 8 characters.',
+    concerns: null,
+  },
+  {
+    when: 'after',
     condition: 'a script opens the pair by removing all rules',
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,
