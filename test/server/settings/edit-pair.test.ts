@@ -186,6 +186,17 @@ test('a trial names the key of each fault and writes nothing, and no step takes 
   expect(await pair.text('primary')).toBe(before);
 });
 
+test('a value that only one file has reaches both, and waits for the restart of both', async () => {
+  const pair = await ApplyHarness.start();
+  await pair.edit('primary', 'timing:\n  gatewayProbes: 9\n');
+  const before = await pair.text('primary');
+  expect(statesIn(await pair.set([change('timing.gatewayProbes', '9')]))).toEqual(['restart', 'restart']);
+  expect([await pair.text('primary'), await pair.text('secondary')]).toEqual([
+    before,
+    expect.stringContaining('gatewayProbes: 9'),
+  ]);
+});
+
 test('a typed value corrects a file that has an error', async () => {
   const pair = await ApplyHarness.start();
   await pair.edit('primary', 'log: { level: loud }\n');
