@@ -322,7 +322,7 @@ function heldStall({ isForTopics, consumers, ready, ageMs, prefetchMax = 0 }: St
     cause: 'notAcknowledging',
     why,
     todo: hung.some(({ usesXa }) => usesXa)
-      ? 'check that program, and restart it. With XA, a consumer keeps its messages if its manager skips a rollback, as Bitronix does after a failover, or rolls back a resumed branch: see docs/clients/xa.md#traps-in-the-client'
+      ? 'check that program, and restart it. With XA, a consumer keeps its messages if its manager skips a rollback, as Bitronix does after a failover, rolls back a resumed branch, or suspends one while a message expires: see docs/clients/xa.md#traps-in-the-client'
       : 'check that program, or disconnect it so that they are redelivered',
   };
 }

@@ -48,6 +48,8 @@ const HABITS = {
       isCalm && random.chance(0.6)
         ? { resumes: 'always', neverRefused: true }
         : { resumes: 'untilRollback', failEvery: failures(random) },
+    // A message that arrives expired during a suspension ends its acknowledgements: see the same page.
+    client: { 'jms.consumerExpiryCheckEnabled': 'false' },
   }),
   resumesPerTransaction: ({ random }) => ({
     mode: 'xa',
