@@ -13,7 +13,8 @@ import rhea from 'rhea';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { axeViolations } from '../support/browser/axe.ts';
-import { closeBrowser, pageAddress, picture, signedIn } from '../support/browser/pages.ts';
+import { closeBrowser, pageAddress, signedIn } from '../support/browser/pages.ts';
+import { saveScreenshot } from '../support/browser/chromium.ts';
 import { OpenWireClient } from '../support/memory/openwire-client.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
@@ -21,6 +22,10 @@ import { StompSocket } from '../support/processes/stomp-socket.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
+
+/** These are not for the manual. */
+const picture = (page: Page, name: string): Promise<void> =>
+  saveScreenshot(page, new URL('../../run/pictures', import.meta.url).pathname, name);
 
 const open = (page: Page, name: string): Promise<void> =>
   page.getByRole('link', { name, exact: true }).first().click();

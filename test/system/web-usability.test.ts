@@ -46,7 +46,10 @@ test('pages, status, $SYS and metrics count the same clients, and none that stay
     await open(page, 'Now');
     const number = new RegExp(`clients${count}(?!\\d)`);
     await page.getByRole('region', { name }).filter({ hasText: number }).waitFor();
-    await page.locator('.number', { hasText: number }).waitFor();
+    await page
+      .locator('.number', { hasText: /^clients/ })
+      .locator('b', { hasText: new RegExp(`^${count}$`) })
+      .waitFor();
     await open(page, 'Clients');
     await page.getByText(`${count} connected, ${away} away`).waitFor();
   };

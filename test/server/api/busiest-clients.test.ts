@@ -132,6 +132,6 @@ test('a new topic for each message takes a fixed amount of memory, and hides nei
     spray.count(`reply/${at}`, false, 1, at);
   }
   expect([...spray.all()]).toHaveLength(ADDRESS_SLOTS - 1);
-  expect([...busy.all()].map((sent) => Math.round(sent.meter.read(100_000).messagesPerSecond))).toEqual([40]);
+  expect([...busy.all()].map((sent) => sent.meter.read(100_000).messages)).toEqual([2_799]);
   expect([...producer.all()]).toHaveLength(1);
 });
