@@ -140,8 +140,8 @@ test('the busiest client of each protocol is one look away, and the rates outlas
   expect(metrics).not.toMatch(/openwire-1|plant\/oven/);
 
   await pair.until('the first sample', async () => {
-    const { points } = await pair.client(active).get('/pair-history', {});
-    return points.some(({ queued, received }) => queued === 1 && received > 0) ? true : null;
+    const { points } = await pair.client(active).get('/queue-history', { name: 'night  shift' });
+    return points?.some(({ received }) => received > 0) === true ? true : null;
   });
   for (const name of [passive, active]) {
     pair.server(name).kill('SIGTERM');
@@ -301,5 +301,7 @@ test('over HTTPS with two certificates, the manual and the session outlast a fai
   await page.getByText('no server has confirmed it yet').waitFor();
   await pair.startBoth();
   await page.getByText('no server has confirmed it yet').waitFor({ state: 'detached' });
-  for (const name of SERVERS) for (const one of [ended, pass]) expect(await statusAt(name, one)).toBe(401);
+  // One server may have confirmed it before the two were connected.
+  for (const name of SERVERS)
+    for (const one of [ended, pass]) await expect.poll(() => statusAt(name, one)).toBe(401);
 });

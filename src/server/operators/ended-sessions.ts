@@ -1,7 +1,8 @@
 /**
  * Remembers up to when the sessions with a mark have ended: one whose operator has signed out, or all with a
  * `directoryMark`, which returns if the account is enabled again. The active server writes a note for each mark, also on
- * behalf of the standby. Until then, for example while no server is active, each server keeps the mark in a file.
+ * behalf of the standby. Each server also keeps the marks in a file: no server may be active, and one that has just
+ * started may not have the latest notes.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -34,28 +35,28 @@ type Deps = Readonly<{
 
 export class EndedSessions {
   readonly #deps: Deps;
-  /** The times that no note has yet, by mark. */
-  readonly #unreplicated: Map<string, number>;
+  /** The times that this server has been told, by mark. */
+  readonly #ends: Map<string, number>;
   #cancelRetry: Cancel | null = null;
 
   /** Must be called before the pair starts. */
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#unreplicated = new Map(deps.file.initial);
-    if (this.#unreplicated.size > 0) this.#retryLater();
+    this.#ends = new Map(deps.file.initial);
+    if (this.#ends.size > 0) this.#retryLater();
     deps.rpc.handle(SUBJECT, (body) => this.end(...endSchema.parse(body)));
   }
 
   /** `startedAt`: pair time. */
   has(mark: string, startedAt: number): boolean {
-    return startedAt <= Math.max(this.#noted(mark), this.#unreplicated.get(mark) ?? -1);
+    return startedAt <= Math.max(this.#noted(mark), this.#ends.get(mark) ?? -1);
   }
 
   /** Ends the sessions that have started up to this time. Fulfils when both servers know it, or one is not responding. */
   async end(mark: string, at: number): Promise<void> {
     if (this.has(mark, at)) return;
-    this.#unreplicated.set(mark, at);
-    const saved = this.#deps.file.save([...this.#unreplicated]);
+    this.#ends.set(mark, at);
+    const saved = this.#deps.file.save([...this.#ends]);
     await withTimeout(this.#deps.clock, RETRY_MS, Promise.all([saved, this.#replicate(mark, at)]));
   }
 
@@ -80,11 +81,11 @@ export class EndedSessions {
 
   #retry(): void {
     const { file, time } = this.#deps;
-    const { size } = this.#unreplicated;
+    const { size } = this.#ends;
     this.#cancelRetry = null;
-    for (const [mark, at] of this.#unreplicated)
-      if (this.#noted(mark) >= at || time() - at > KEPT_MS) this.#unreplicated.delete(mark);
-      else void this.#replicate(mark, at);
-    if (this.#unreplicated.size < size) void file.save([...this.#unreplicated]);
+    for (const [mark, at] of this.#ends)
+      if (time() - at > KEPT_MS) this.#ends.delete(mark);
+      else if (this.#noted(mark) < at) void this.#replicate(mark, at);
+    if (this.#ends.size < size) void file.save([...this.#ends]);
   }
 }
