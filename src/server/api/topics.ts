@@ -53,7 +53,7 @@ const topicSchema = z.object({
     'Only those that have named the topic in advance, as most JMS programs do.',
   ),
   senders: sendersSchema.describe(
-    'The clients that have sent to exactly this topic. For a filter, use `topic` of `GET /clients`.',
+    'The clients that have sent to exactly this topic. For a filter, use `topic` of `GET /clients`. Up to 20,000 pairs of a sender and a topic are counted, and busy ones replace quiet ones.',
   ),
 });
 
