@@ -8,6 +8,11 @@ export class AddedAccess {
     this.#counts['rule' in change ? 'rules' : 'group' in change ? 'members' : 'users'] += 1;
   }
 
+  get total(): number {
+    const { users, members, rules } = this.#counts;
+    return users + members + rules;
+  }
+
   get text(): string {
     const { users, members, rules } = this.#counts;
     const ofGroups = members === 0 ? '' : `, ${pluralText(members, 'group member')}`;

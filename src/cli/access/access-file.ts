@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
-import { AddedAccess, isServing, LIST_MS_MAX } from '../../admin/index.ts';
+import { AddedAccess, AdminError, isServing, LIST_MS_MAX } from '../../admin/index.ts';
 import { errorText, pluralText, required, type ServerName } from '../../base/index.ts';
-import { needsGroupRules } from '../../core/access/index.ts';
+import { needsGroupRules, RULES_TOGETHER_MAX } from '../../core/access/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile, profileOptions } from '../../profile/index.ts';
@@ -18,9 +18,14 @@ import {
   type AccessFile,
   type NewUser,
 } from '../../setup/index.ts';
-import { confirmAccessChanges, requestAccessChange, type AccessChange } from './active-server.ts';
+import {
+  confirmAccessChanges,
+  requestAccessChange,
+  requestRules,
+  type AccessChange,
+} from './active-server.ts';
 import { printRuleWarning } from './rule.ts';
-import { YES_TO_EFFECTS } from '../terminal/confirm.ts';
+import { confirmEffects, YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import { exitCode } from '../exit-codes.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { serversOf } from './servers.ts';
@@ -28,6 +33,8 @@ import { serversOf } from './servers.ts';
 const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */
 const UNKNOWN_NAMES_MAX = 10;
+const ONE_BY_ONE =
+  'the active server has the last release, which adds rules one by one. The first one removes the subscriptions that it does not allow';
 const USUAL_NAMES = {
   anonymousName: profileOptions.access.anonymousName.default,
   certificateNames: profileOptions.access.certificateNames.default,
@@ -41,7 +48,11 @@ export function addAccessCommand(program: Command): void {
     .action(addAll);
 }
 
-async function addAll(server: ServerName, file: string, options: TargetOptions): Promise<void> {
+async function addAll(
+  server: ServerName,
+  file: string,
+  options: TargetOptions & Readonly<{ yes: boolean }>,
+): Promise<void> {
   const content = await readTextFile(file, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
     const why = `can't be read (${errorText(error)})`;
     throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
@@ -58,7 +69,11 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   checkAccessLimits(file, { users, rules }, there);
   checkMembers(file, { users, rules, members }, there);
   warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile?.access ?? USUAL_NAMES));
-  const ordered = orderedRules(rules, profile?.access.withoutRules === 'deny');
+  const isClosed = profile?.access.withoutRules === 'deny';
+  const ordered = orderedRules(rules, isClosed);
+  // Alone, the first rule would remove the subscriptions that the others allow.
+  const together =
+    !isClosed && there.rules.length === 0 && rules.length > 1 ? ordered.slice(0, RULES_TOGETHER_MAX) : [];
   await confirmAccessChanges(server, options, [
     ...users.map(({ name }) => ({ type: 'addUser', name }) as const),
     ...members.map((member) => ({ type: 'joinGroup', ...member }) as const),
@@ -82,18 +97,44 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
     }
     return true;
   };
+  const addTogether = async (before: number): Promise<boolean> => {
+    const batch = { id, isLast: before + together.length === total };
+    const report = await requestRules(servers, together, batch).catch((error: unknown) => {
+      if (error instanceof AdminError && error.code === 'LS_ADMIN_OLD') return null;
+      throw error;
+    });
+    if (report === null) {
+      await confirmEffects({ warnings: [], effects: [ONE_BY_ONE] }, options);
+      for (const [n, rule] of together.entries())
+        if (!(await add({ type: 'addRule', rule }, before + n + 1))) return false;
+    } else if (report.kind === 'done') {
+      for (const { rule, text } of report.warnings) printRuleWarning(rule, text);
+      for (const rule of together) done.added.count({ rule });
+    } else {
+      console.error(`the rules were not added: ${report.why} [${report.code}]`);
+      process.exitCode = exitCode('refused');
+      return false;
+    }
+    return true;
+  };
   const summary = (): string => `Added: ${done.added.text}.`;
   let isComplete = true;
   let [count, reportedAt] = [0, performance.now()];
   // The side process hashes one password per CPU, and this process only four at the same time.
   const side = useSideProcess();
   try {
-    for await (const change of changesIn({ users, rules: ordered, members })) {
-      count += 1;
-      const isAdded = add(change, count);
+    for await (const change of changesIn(
+      { users, rules: ordered.slice(together.length), members },
+      together.length > 0,
+    )) {
+      const before = count;
+      count += change === 'firstRules' ? together.length : 1;
+      const isAdded = change === 'firstRules' ? addTogether(before) : add(change, count);
       // Without its last rules, a file may deny too little.
       isAdded.catch(() =>
-        console.error(`${summary()} ${total - count + 1} were not added; run the command again.`),
+        console.error(
+          `${summary()} ${total - done.there - done.added.total} were not added; run the command again.`,
+        ),
       );
       if (!(isComplete = await isAdded)) break;
       if (count === total || performance.now() - reportedAt < PROGRESS_INTERVAL_MS) continue;
@@ -131,7 +172,10 @@ function orderedRules(rules: AccessFile['rules'], isClosed: boolean): AccessFile
 }
 
 /** Yields users first, because the first rule denies everything that no rule allows. Hashes passwords ahead on all CPUs. */
-async function* changesIn({ users, rules, members = [] }: AccessFile): AsyncGenerator<AccessChange> {
+async function* changesIn(
+  { users, rules, members = [] }: AccessFile,
+  hasFirstRules: boolean,
+): AsyncGenerator<AccessChange | 'firstRules'> {
   const pendingHashes: Promise<Credential>[] = [];
   for (const [at, { name }] of users.entries()) {
     while (pendingHashes.length < availableParallelism() && at + pendingHashes.length < users.length) {
@@ -143,6 +187,7 @@ async function* changesIn({ users, rules, members = [] }: AccessFile): AsyncGene
     yield { type: 'addUser', name, credential: await required(pendingHashes.shift(), 'a pending hash') };
   }
   for (const member of members) yield { type: 'joinGroup', ...member };
+  if (hasFirstRules) yield 'firstRules';
   for (const rule of rules) yield { type: 'addRule', rule };
 }
 

@@ -89,6 +89,16 @@ export function requestAccessChange(
   );
 }
 
+/** Adds the rules at the same moment. Rejects with `LS_ADMIN_OLD` if the active server has the last release. */
+export function requestRules(
+  servers: Servers,
+  rules: BodyOf<'POST /access-rules'>['rules'],
+  batch: ChangeBatch,
+): Promise<ResponseOf<'POST /access-rules'>> {
+  for (const rule of rules) refuseSuspiciousNames({ type: 'addRule', rule });
+  return sendToActive(servers, (client) => client.post('/access-rules', { rules }, { batch }));
+}
+
 /** Refuses new names that clients would not send in this form. Existing ones can still be changed and removed. */
 function refuseSuspiciousNames(change: AccessChange): void {
   for (const [what, text] of Object.entries(newTextsIn(change))) {

@@ -35,6 +35,8 @@ export type Rule = Readonly<{
 }>;
 
 export const EVERYBODY = '*';
+/** So many can be added in one entry. A server does nothing else while it applies them. */
+export const RULES_TOGETHER_MAX = 10_000;
 const EFFECTS = ['allow', 'deny'] as const;
 const ACTIONS = ['publish', 'subscribe', 'both'] as const;
 

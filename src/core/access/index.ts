@@ -25,7 +25,15 @@ export {
   shortGroupName,
   UNREAD_GROUPS,
 } from './group-name.ts';
-export { appliesTo, isRuleOfUser, needsGroupRules, ruleIssue, ruleArguments, type Rule } from './acl-rule.ts';
+export {
+  appliesTo,
+  isRuleOfUser,
+  needsGroupRules,
+  ruleIssue,
+  RULES_TOGETHER_MAX,
+  ruleArguments,
+  type Rule,
+} from './acl-rule.ts';
 export { userWarning } from './user-warning.ts';
 export { ruleWarning } from './rule-warning.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';

@@ -23,7 +23,9 @@ export const accessPreviewEndpoint = endpoint({
   meaning: 'Shows whom changes of users, groups and rules would cut off, and changes nothing.',
   query: { open: 'as for `POST /access`' },
   requestSchema: z.strictObject({
-    changes: listOf(change).describe('As for `POST /access`, but without passwords.'),
+    changes: listOf(change).describe(
+      'As for `POST /access`, but without passwords. The first rules of a pair count as added together, by `POST /access-rules`.',
+    ),
   }),
   bodyBytesMax: () => BODY_BYTES_MAX,
   responseSchema: resultSchema({

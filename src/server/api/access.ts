@@ -225,7 +225,7 @@ export const accessChangeEndpoint = endpoint({
 /** With more users and rules, those of a file are not compared with all others. `lockstep doctor` does that. */
 const COMPARED_MAX = 1_000;
 
-async function warningOf(
+export async function warningOf(
   server: ServerContext,
   typed: RequestedChange,
   stored: Change,
@@ -366,18 +366,8 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
       return joinRefusal(body, state);
     case 'leaveGroup':
       return leaveRefusal(body, state);
-    case 'addRule': {
-      const issue = ruleIssue(body.rule);
-      if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
-      if (state.hasRule(body.rule)) return null;
-      if (isQueueFamily(body.rule.filter) && state.familyCountOf(body.rule) >= LIMITS.familiesPerUser)
-        return refusedChange(
-          'LS_ACCESS_FULL',
-          `${LIMITS.familiesPerUser} families of queues for one ${body.rule.isGroup ? 'group' : 'user'}`,
-        );
-      const isFull = state.ruleCount >= LIMITS.rules;
-      return isFull ? refusedChange('LS_ACCESS_FULL', `${LIMITS.rules} rules`) : null;
-    }
+    case 'addRule':
+      return ruleRefusal(body.rule, state);
     case 'removeRule':
       return state.hasRule(body.rule)
         ? null
@@ -385,6 +375,21 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
     default:
       return unreachable(body);
   }
+}
+
+export function ruleRefusal(
+  rule: Rule,
+  state: Pick<AccessState, 'hasRule' | 'familyCountOf' | 'ruleCount'>,
+): ApiRefusal | null {
+  const issue = ruleIssue(rule);
+  if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
+  if (state.hasRule(rule)) return null;
+  if (isQueueFamily(rule.filter) && state.familyCountOf(rule) >= LIMITS.familiesPerUser)
+    return refusedChange(
+      'LS_ACCESS_FULL',
+      `${LIMITS.familiesPerUser} families of queues for one ${rule.isGroup ? 'group' : 'user'}`,
+    );
+  return state.ruleCount >= LIMITS.rules ? refusedChange('LS_ACCESS_FULL', `${LIMITS.rules} rules`) : null;
 }
 
 function userRefusal(

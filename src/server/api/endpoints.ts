@@ -10,6 +10,7 @@ import {
 import type { ServerContext } from '../context.ts';
 import { accessChangeEndpoint, accessEndpoint } from './access.ts';
 import { accessPreviewEndpoint } from './access-preview.ts';
+import { accessRulesEndpoint } from './access-rules.ts';
 import { applyEndpoint } from './apply.ts';
 import { backupEndpoint } from './backup.ts';
 import { certificateEndpoint } from './certificate.ts';
@@ -125,6 +126,7 @@ export const endpoints = {
   'POST /replace': replaceEndpoint,
   'POST /ca-key': caKeyEndpoint,
   'POST /access': accessChangeEndpoint,
+  'POST /access-rules': accessRulesEndpoint,
   'POST /access-preview': accessPreviewEndpoint,
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,

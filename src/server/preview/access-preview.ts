@@ -1,6 +1,11 @@
 /** Previews changes of users, groups and rules, by making them in a copy of the state. */
-import { countWithNoun, type Clock, type SlicedWork } from '../../base/index.ts';
-import { ruleRemovalOps, type AccessOp, type AccessState } from '../../core/access/index.ts';
+import { countText, countWithNoun, type Clock, type SlicedWork } from '../../base/index.ts';
+import {
+  ruleRemovalOps,
+  RULES_TOGETHER_MAX,
+  type AccessOp,
+  type AccessState,
+} from '../../core/access/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { UserRemoval } from '../clients/user-removal.ts';
 import { Affected, quoted } from './affected.ts';
@@ -43,18 +48,20 @@ function* preview(
   const opsOf = (some: readonly PlannedAccessChange[]): AccessOp[] =>
     some.flatMap((change) => operationsOf(change, state, userRemoval, mayOpen));
   const states = [yield* state.copyWith(opsOf(changes))];
-  // Changes are made one by one, and the first rule denies what the later ones allow again.
+  // Only so many rules are added together, and the first ones deny what the later ones allow again.
   const first = state.ruleCount > 0 ? -1 : changes.findIndex(({ type }) => type === 'addRule');
-  const hasMore = first >= 0 && first < changes.length - 1;
-  if (hasMore) states.push(yield* state.copyWith(opsOf(changes.slice(0, first + 1))));
+  const hasMore = first >= 0 && first + RULES_TOGETHER_MAX < changes.length;
+  if (hasMore) states.push(yield* state.copyWith(opsOf(changes.slice(0, first + RULES_TOGETHER_MAX))));
   const removed = new Set(changes.flatMap((change) => (change.type === 'removeUser' ? [change.name] : [])));
   const after = states.map((one) => access.alternative({ state: one }));
   const effects = yield* clientEffects(deps, { before: access, after, removed });
   if (first >= 0 && effects.length > 0)
     effects.unshift(
       hasMore
-        ? 'the pair has no rules yet. The first one denies everything else until the others are added'
-        : 'this is the first rule, so everything that it does not allow will be denied to all clients',
+        ? `the pair has no rules yet. The first ${countText(RULES_TOGETHER_MAX)} deny everything else until the others are added`
+        : first < changes.length - 1
+          ? 'these are the first rules, so everything that they do not allow will be denied to all clients'
+          : 'this is the first rule, so everything that it does not allow will be denied to all clients',
     );
   for (const name of removed) effects.push(...(yield* removalEffects(deps, name)));
   return { effects, warnings: [] };

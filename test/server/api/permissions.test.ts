@@ -45,7 +45,7 @@ const TABLE: Row[] = [
   ...each(
     'POST',
     'decide',
-    `/directory-test /stop /force-active /replace /ca-key /access /access-preview /clients
+    `/directory-test /stop /force-active /replace /ca-key /access /access-rules /access-preview /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
     /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
     /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions`,

@@ -72,10 +72,10 @@ test('the first rule: connected and offline clients are named, and nothing chang
     expect.stringMatching(/^1 offline MQTT session will lose .*: "van" \("routes\/#"\)$/),
     '1 AMQP, OpenWire or STOMP client will lose producers or consumers: "worker" ("orders")',
   ]);
-  // The later rules of a file come too late.
-  expect((await effectsOf(pair, first, adding(rule('*', 'routes/#')))).join()).toMatch(
-    /until the others.*"van"/,
-  );
+  // Of a file's rules, only those beyond the first 10,000 come too late.
+  const [forVan, others] = [adding(rule('*', 'routes/#')), Array.from({ length: 9_999 }, () => first)];
+  expect((await effectsOf(pair, ...others, forVan)).join()).toMatch(/^these are the first rules(?!.*"van")/);
+  expect((await effectsOf(pair, first, ...others, forVan)).join()).toMatch(/until the others.*"van"/);
   await pair.run(1_000);
   expect([pair.server.broker.access.ruleCount, filtersOf(pair, 'van')]).toEqual([0, ['routes/#']]);
   await pair.commit(access(first));
