@@ -1,5 +1,6 @@
 /** Finds what new settings would do to existing queues, sessions and subscriptions. */
 import {
+  NO_LIMIT,
   sourceQueueOf,
   QUEUE_SETTING_KEYS,
   queueSettingText,
@@ -8,8 +9,9 @@ import {
   exactDurationText,
   type SlicedWork,
 } from '../../base/index.ts';
-import { NEVER_EXPIRES, type Backlog, type QueueBounds } from '../../core/broker/index.ts';
-import { forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { NEVER_EXPIRES, queuedTimes, type Backlog, type QueueBounds } from '../../core/broker/index.ts';
+import { forwardBoundsOf, forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { forwardedQueue } from '../../features/forwards/core/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { liveBoundsOf } from '../../runtime/connections/index.ts';
 import { profileQueues, dropWarning, overflowOf } from '../../runtime/queues/index.ts';
@@ -19,6 +21,7 @@ import { Affected, quoted } from './affected.ts';
 export type BacklogEffectDeps = Pick<ServerCore, 'broker' | 'resolver' | 'connections'>;
 
 const NAMED_MAX = 50;
+const ANY_BOUNDS: QueueBounds = { ...NO_LIMIT, whenFull: 'refuse' };
 
 /** Returns a warning for each queue that loses settings which a command has given it. */
 export function takenOverQueues({ broker, resolver: present }: BacklogEffectDeps, next: Profile): string[] {
@@ -46,6 +49,7 @@ export function* backlogEffects(
 ): SlicedWork<string[]> {
   return [
     ...(yield* queueEffects(deps, next)),
+    ...(yield* forwardEffects(deps, before, next)),
     ...(yield* sessionEffects(deps, next)),
     ...(yield* expiryEffects(deps, before, next)),
   ];
@@ -77,12 +81,53 @@ export function* queueEffects(
     const wanted = declared.get(name) ?? (isOfForward ? found : resolver.resolve(found));
     const drop = dropWarning(found, wanted);
     if (drop !== null) drops.push(drop);
-    else if (overflowOf(queue, settings.bounds, wanted.settings.bounds) !== null)
+    else if (!isOfForward && overflowOf(queue, settings.bounds, wanted.settings.bounds) !== null)
       full.add(fullText(name, queue.length));
   }
   const more = drops.splice(NAMED_MAX).length;
   if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
   return [...drops, ...full.texts('queue', REFUSES)];
+}
+
+/** Counting may read the disk. */
+const OLD_MESSAGES_MAX = 10_000;
+
+/** `queueEffects` has those of `dropOldest`. */
+function* forwardEffects(
+  { broker, connections }: BacklogEffectDeps,
+  before: Profile,
+  next: Profile,
+): SlicedWork<string[]> {
+  const [old, refusing, dropping] = [new Affected(), new Affected(), new Affected()];
+  for (const [name, forward] of Object.entries(next.forwards)) {
+    const queueNow = () => broker.queues.get(forwardQueueName(name))?.queue;
+    const [queue, previous] = [queueNow(), before.forwards[name]];
+    // One that reads a queue has no limits of its own.
+    if (!forward.enabled || forwardedQueue(forward) !== null || queue === undefined) continue;
+    const had = previous?.enabled === true ? previous : null;
+    const bounds = forwardBoundsOf(forward);
+    const isFull = overflowOf(queue, had === null ? ANY_BOUNDS : forwardBoundsOf(had), bounds) !== null;
+    if (isFull && bounds.whenFull !== 'dropOldest')
+      (bounds.whenFull === 'refuse' ? refusing : dropping).add(fullText(name, queue.length));
+    const { ageMax } = forward.limits;
+    if (!isSooner(ageMax, had?.limits.ageMax ?? 0)) continue;
+    const until = (connections.knownPairTime() ?? 0) - ageMax;
+    let count = 0;
+    for (const queued of queue.since(0)) {
+      if ((queuedTimes(queued).arrivedAt ?? Infinity) > until || (count += 1) === OLD_MESSAGES_MAX) break;
+      yield;
+      if (queueNow() !== queue) break;
+    }
+    if (count > 0)
+      old.add(
+        `${quoted(name)} (${count === OLD_MESSAGES_MAX ? 'at least ' : ''}${countText(count)} of ${countText(queue.length)})`,
+      );
+  }
+  return [
+    ...old.texts('forward', 'will drop the messages that are older than limits.ageMax'),
+    ...dropping.texts('forward', 'will be full, so that new messages are dropped until there is space'),
+    ...refusing.texts('forward', REFUSES),
+  ];
 }
 
 function* sessionEffects(

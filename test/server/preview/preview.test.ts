@@ -1,6 +1,7 @@
 /** A preview names whom a change cuts off, and the change then does just that. Source: docs/operate/apply.md. */
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
+import { forwardQueues } from '../../../src/features/forwards/runtime/index.ts';
 import { loadProfile, type Profile } from '../../../src/profile/index.ts';
 import { UserRemoval } from '../../../src/server/clients/user-removal.ts';
 import { runPreview } from '../../../src/server/preview/bounded.ts';
@@ -200,6 +201,42 @@ test('settings: messages that are dropped or expire, publishers that are refused
   expect((await previewOf('mqtt.packetSizeMax=8 MiB')).delays).toEqual([
     '1 MQTT client will keep the old mqtt.packetSizeMax until the next connection: "screen"',
   ]);
+});
+
+test("settings: a forward's new limits drop old or new messages, or refuse publishers", async () => {
+  const pair = await AmqpPair.start();
+  const withLimits = (...limits: string[]) =>
+    profileWith(
+      'forwards.cloud.from=t',
+      'forwards.cloud.to=mqtt://127.0.0.1',
+      ...limits.map((one) => `forwards.cloud.limits.${one}`),
+    );
+  const before = await withLimits();
+  await pair.commit(
+    ...forwardQueues(before.forwards).map((queue) => ({ type: 'declareQueue', ...queue }) as const),
+  );
+  await pair.run(120_000);
+  const now = pair.server.connections.now();
+  await pair.commit(...[100_000, 90_000, 0].map((age) => publish('t', 'x', { arrivedAt: now - age })));
+  const cases: [string[], RegExp[]][] = [
+    [['ageMax=1 min'], [/^1 forward will drop .* older than limits.ageMax: "cloud" \(2 of 3\)$/]],
+    [['ageMax=1 h', 'messagesMax=4'], []],
+    [['messagesMax=3'], [/^1 forward .* publishers are refused .*: "cloud" \(3 messages\)$/]],
+    [['messagesMax=3', 'full=dropNewest'], [/^1 forward .* new messages are dropped .*: "cloud"/]],
+    [['messagesMax=3', 'full=dropOldest'], [/will drop 1 of its 3 messages/]],
+  ];
+  for (const [limits, effects] of cases) {
+    const preview = previewSettings(
+      pair.server,
+      { clock: pair.clock, isCurrent: true },
+      before,
+      await withLimits(...limits),
+    );
+    expect(await settled(pair, preview), limits.join()).toMatchObject({
+      effects: effects.map((one) => expect.stringMatching(one)),
+      warnings: [],
+    });
+  }
 });
 
 test('a preview that fails or does not end becomes a warning', async () => {

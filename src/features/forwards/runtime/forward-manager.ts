@@ -31,7 +31,7 @@ import { QueueSources, type QueueSourcesDeps } from './queue-sources.ts';
 const UNLIMITED: QueueBounds = { ...NO_LIMIT, whenFull: 'refuse' };
 
 /** A forward that reads a queue has only references in its own. */
-function boundsOf(forward: Forward): QueueBounds {
+export function boundsOf(forward: Forward): QueueBounds {
   if (forwardedQueue(forward) !== null) return UNLIMITED;
   const { messagesMax, sizeMax, full } = forward.limits;
   return { messages: messagesMax === 0 ? NO_LIMIT.messages : messagesMax, bytes: sizeMax, whenFull: full };

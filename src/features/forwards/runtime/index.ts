@@ -3,5 +3,5 @@ export { withOtherProfile, type ForwardStatus, type StandbyForwardsReport } from
 export { ForwardAdmin } from './forward-admin.ts';
 export { forwardQueueName } from './flow-meter.ts';
 export { ForwardsPlugin } from './forwards-plugin.ts';
-export { ForwardManager, forwardQueues } from './forward-manager.ts';
+export { boundsOf as forwardBoundsOf, ForwardManager, forwardQueues } from './forward-manager.ts';
 export { backlogOf, deadLetterOwnerOf } from './shown-queues.ts';
