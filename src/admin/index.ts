@@ -12,7 +12,7 @@ export {
   type ApiRefusal,
 } from './schemas.ts';
 export { type ChangeBatch } from './batch-header.ts';
-export { BODY_BYTES_MAX, readJsonBody, CLIENT_BYTES_MAX } from './request-body.ts';
+export { BODY_BYTES_MAX, readJsonBody, CLIENT_BYTES_MAX, PREVIEW_BYTES_MAX } from './request-body.ts';
 export { AdminClient, LIST_MS_MAX, QUICK_MS_MAX } from './client.ts';
 export {
   fetchConfiguration,

@@ -4,6 +4,8 @@ import type { IncomingMessage } from 'node:http';
 export const BODY_BYTES_MAX = 16 * 1024;
 /** Allows for a client ID of 64 KiB, even if JSON escapes every character as six bytes. */
 export const CLIENT_BYTES_MAX = 6 * 64 * 1024 + BODY_BYTES_MAX;
+/** Enough to preview a file with tens of thousands of users and rules. */
+export const PREVIEW_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Returns undefined if the body is too long, is not JSON, or is cut off. In the last case, the client has already

@@ -6,6 +6,7 @@ import {
   AdminError,
   InterruptedRequestError,
   LIST_MS_MAX,
+  PREVIEW_BYTES_MAX,
   userRemovalText,
   type ChangeBatch,
   type ApiRefusal,
@@ -34,14 +35,21 @@ export async function confirmAccessChanges(
   options: TargetOptions & Readonly<{ open?: true; yes?: boolean }>,
   changes: readonly PlannedChange[],
 ): Promise<void> {
+  const failed = (why: string) =>
+    ({
+      kind: 'done',
+      effects: [],
+      warnings: [`it is not known whom this change cuts off: ${why} [LS_PREVIEW_FAILED]`],
+    }) as const;
+  if (Buffer.byteLength(JSON.stringify({ changes })) > PREVIEW_BYTES_MAX)
+    return confirmEffects(failed('it is too large for a preview'), options);
   const query = { open: options.open ? 'yes' : null };
   const preview = await sendToActive(await serversOf(server, options), (client) =>
     client.post('/access-preview', { changes }, { query, timeoutMs: PREVIEW_MS_MAX }),
   ).catch((error: unknown) => {
     // The change itself reports a server that can't be reached, or that refuses this operator.
     if (error instanceof AdminError && error.code !== 'LS_ADMIN_FAULT') return null;
-    const warning = `it is not known whom this change cuts off: ${errorText(error)} [LS_PREVIEW_FAILED]`;
-    return { kind: 'done', effects: [], warnings: [warning] } as const;
+    return failed(errorText(error));
   });
   if (preview?.kind === 'done') await confirmEffects(preview, options);
 }

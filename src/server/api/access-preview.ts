@@ -1,13 +1,10 @@
 /** Shows what changes of users, groups and rules would do, before `POST /access` makes them. */
 import * as z from 'zod';
-import { listOf, resultSchema } from '../../admin/index.ts';
+import { listOf, PREVIEW_BYTES_MAX, resultSchema } from '../../admin/index.ts';
 import { ruleIssue } from '../../core/access/index.ts';
 import { previewAccess } from '../preview/index.ts';
 import { asStored, ruleSchema } from './access.ts';
 import { doneResult, endpoint } from './admin-endpoint.ts';
-
-/** Enough for a file with tens of thousands of users and rules. */
-const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
 const change = z.discriminatedUnion('type', [
   z.strictObject({ type: z.enum(['addUser', 'setPassword']), name: z.string() }),
@@ -27,7 +24,7 @@ export const accessPreviewEndpoint = endpoint({
       'As for `POST /access`, but without passwords. The first rules of a pair count as added together, by `POST /access-rules`.',
     ),
   }),
-  bodyBytesMax: () => BODY_BYTES_MAX,
+  bodyBytesMax: () => PREVIEW_BYTES_MAX,
   responseSchema: resultSchema({
     effects: listOf(z.string()).describe('Who is cut off, and which messages are removed.'),
     warnings: listOf(z.string()).describe('Why the effects are not known, if the preview has failed.'),

@@ -7,7 +7,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { AdminClient, openAdmin, type ChangeBatch } from '../../../src/admin/index.ts';
+import { AdminClient, AdminError, openAdmin, type ChangeBatch } from '../../../src/admin/index.ts';
 import type { AccessChange } from '../../../src/cli/access/active-server.ts';
 import { createProgram } from '../../../src/cli/commands.ts';
 import { parseEvents, historyOf, type EventPayload, type PairEvent } from '../../../src/core/events/index.ts';
@@ -48,7 +48,7 @@ const user = (name: string): AccessChange => ({
 });
 
 /** A server that accepts every change, behind a relay that counts connections. */
-async function counted() {
+async function counted(more: Acts = {}) {
   const batches: (ChangeBatch | null)[] = [];
   const acts: Acts = {
     'GET /status': () => ({ ...passive, state: 'ACTIVE' }),
@@ -57,6 +57,8 @@ async function counted() {
       batches.push(batch);
       return { kind: 'done', rules: 0 };
     },
+    'POST /access-preview': () => ({ kind: 'done', effects: [], warnings: [] }),
+    ...more,
   };
   const admin = await openAdmin(adminOptions(acts));
   onTestFinished(() => admin.close());
@@ -106,8 +108,41 @@ test('access add hashes as many passwords at a time as there are processors, by 
   await (await createProgram()).parseAsync(['access', 'add', 'primary', file, ...sets], { from: 'user' });
   expect(told.log).toEqual(['Added: 30 users and 1 rule.']);
   expect(told.error.slice(0, 2)).toEqual(['5 of 31 done', '10 of 31 done']);
-  expect([batches.length, seen.connections]).toEqual([31, 1]);
+  // The preview has a connection of its own.
+  expect([batches.length, seen.connections]).toEqual([31, 2]);
   expect(hashes).toEqual({ running: 0, most: PROCESSORS, all: 30 });
+});
+
+/** Returns what the command prints. */
+async function addRules(port: number, rules: readonly string[]): Promise<string> {
+  const file = join(await scratchDirectory('access'), 'access.yaml');
+  await writeFile(file, `rules:\n${rules.map((rule) => `  - ${rule}\n`).join('')}`);
+  const told: unknown[] = [];
+  const spies = (['error', 'log'] as const).map((name) =>
+    vi.spyOn(console, name).mockImplementation((line) => void told.push(line)),
+  );
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+  const sets = [`pair.secret=${SECRET}`, `admin.port=${port}`].flatMap((set) => ['--set', set]);
+  await (await createProgram()).parseAsync(['access', 'add', 'primary', file, ...sets], { from: 'user' });
+  return told.join('\n');
+}
+
+test('the last release gets the first rules one by one, after a warning', async () => {
+  const { port, batches } = await counted({
+    'POST /access-rules': () => Promise.reject(new AdminError('LS_ADMIN_PATH', 'there is nothing')),
+  });
+  expect(await addRules(port, ['allow * both a', 'allow * both b'])).toMatch(
+    /^Warning: .* one by one.*\nAdded: 0 users and 2 rules\.$/,
+  );
+  expect(batches.map((batch) => batch?.isLast)).toEqual([false, true]);
+});
+
+test('a file that is too large for a preview says so', async () => {
+  const { port } = await counted({ 'POST /access-rules': () => ({ kind: 'done', warnings: [] }) });
+  const rules = Array.from({ length: 9_000 }, (_, n) => `allow * both ${n}/${'x'.repeat(450)}`);
+  expect(await addRules(port, rules)).toMatch(
+    /^Warning: .*\[LS_PREVIEW_FAILED\]\nAdded: 0 users and 9000 rules\.$/,
+  );
 });
 
 test('however many users and rules a file has, the log has one event of it, also if it breaks off', async () => {
