@@ -6,7 +6,7 @@
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
-import { otherServer, SERVERS } from '../../src/base/index.ts';
+import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
 import { forms } from '../support/forms.ts';
 import { compareConversation, compareProgram, compareXaProgram } from '../support/jms-programs/comparison.ts';
 import { containerProgram, TRAIT_SETTINGS } from '../support/jms-programs/container-program.ts';
@@ -16,6 +16,7 @@ import { programText, type Options, type Step } from '../support/jms-programs/pr
 import { RELEASE_DIFFERENCES } from '../support/jms-programs/release-differences.ts';
 import { listeningPair } from '../support/processes/listening-pair.ts';
 import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
+import { expectEqualStores } from './stores/open.ts';
 
 /** Programs mostly wait. Those with a fault share the takeover of their round. */
 const [COMPARED_AT_A_TIME, ROUND] = [30, 10];
@@ -33,9 +34,14 @@ function seedsUpTo(count: number): number[] {
 }
 
 /** `main`: the program of a release; null for this checkout. */
-async function newPair(main: string | null) {
+async function newPair(main: string | null, withMain?: readonly ServerName[]) {
   const sets = [...(main === null ? [] : ['compatibilityLevel=1']), 'autoQueues.countMax=20000'];
-  return listeningPair(['openwire', 'stomp'], [...sets, ...COMPARED_SETTINGS, ...TRAIT_SETTINGS], main);
+  return listeningPair(
+    ['openwire', 'stomp'],
+    [...sets, ...COMPARED_SETTINGS, ...TRAIT_SETTINGS],
+    main,
+    withMain,
+  );
 }
 
 type NewPair = Awaited<ReturnType<typeof newPair>>;
@@ -201,3 +207,19 @@ for (const { count, tags } of forms(14, 140))
       expectNone(await runWithFaults(await start(), containerRuns(seedsUpTo(count))));
     },
   );
+
+test(
+  'retries, dead letters and XA leave equal stores beside the last release, whichever is active',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+    const [driver, ours] = await Promise.all([Driver.start(), newPair(main, ['secondary'])]);
+    const programs = [...containerRuns(seedsUpTo(35)), ...faultRuns(seedsUpTo(30), true)];
+    // Only the stores are judged, because the last release fails some of these programs. A kill would hide a difference behind a new copy.
+    await runWithFaults(
+      { driver, ours },
+      programs.filter(({ fault }) => fault !== 'kill'),
+    );
+    await expectEqualStores(ours.pair, (broker) => expect(broker.queues.all().length).toBeGreaterThan(50));
+  },
+);

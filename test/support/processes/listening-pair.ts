@@ -1,16 +1,17 @@
 /** A protected pair with further listeners. */
-import { LISTENER_KINDS, SERVERS, type ListenerKind } from '../../../src/base/index.ts';
+import { LISTENER_KINDS, SERVERS, type ListenerKind, type ServerName } from '../../../src/base/index.ts';
 import { freePorts } from '../free-ports.ts';
 import { freshPair } from './traffic.ts';
 
-/** `main`: the program of another release. */
+/** `main`: the program of another release, for the servers `withMain`. */
 export async function listeningPair(
   kinds: readonly ListenerKind[],
   sets: readonly string[] = [],
   main: string | null = null,
+  withMain: readonly ServerName[] = SERVERS,
 ) {
   const pair = await freshPair(sets);
-  if (main !== null) for (const name of SERVERS) pair.hosts[name] = { ...pair.hosts[name], main };
+  if (main !== null) for (const name of withMain) pair.hosts[name] = { ...pair.hosts[name], main };
   const first = await freePorts(2 * kinds.length);
   const portsOf = (kind: ListenerKind): number[] =>
     SERVERS.map((_, n) => first + 2 * kinds.indexOf(kind) + n);
