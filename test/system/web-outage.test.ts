@@ -281,6 +281,8 @@ test('over HTTPS with two certificates, the manual and the session outlast a fai
   await page.getByRole('region', { name: passive }).waitFor();
   await kill(pair, active);
   await page.locator('.verdict h1', { hasText: 'ALONE' }).waitFor();
+  await page.locator('.verdict').getByRole('link', { name: 'Read more' }).click();
+  await page.getByRole('heading', { name: 'The standby is down' }).waitFor();
   await open(page, 'Manual');
   await readManual(page);
   expect(await statusAt(passive, ended)).toBe(401);

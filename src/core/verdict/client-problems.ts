@@ -1,6 +1,7 @@
 /** The problems of clients that the active server holds back or refuses, and of messages without a named queue. */
 import { bytesText, countWithNoun, shellQuote, visibleText } from '../../base/index.ts';
 import type { MemoryUse, WaitingProducer } from '../../reports/index.ts';
+import { queueSubject } from './queue-problems.ts';
 import { activeServer, problem, problemsOf, type ProblemStatus, type Wording } from './problem.ts';
 import { dropAccountText, dropAdvice, hasRecentDrops } from './queue-report.ts';
 
@@ -74,7 +75,7 @@ function producerWords(
   const count = waitingProducers.filter((one) => one.address === address).length;
   const others = count === 1 ? '' : `, like ${countWithNoun(count - 1, 'other')}`;
   const text = `producer ${visibleText(JSON.stringify(clientId))} is waiting for space${others}`;
-  const subject = queue === null ? `Topic ${shellQuote(address)}` : `Queue ${shellQuote(queue)}`;
+  const subject = queue === null ? `Topic ${visibleText(address)}` : queueSubject(queue);
   const common = { subject, text, since, detail: `${subject}: ${text}.` };
   return queue === null
     ? {

@@ -1,5 +1,5 @@
 /** The problems of a queue that clients share, and which queues are worst. */
-import { countWithNoun, shellQuote, type StallCause } from '../../base/index.ts';
+import { countWithNoun, shellQuote, type StallCause, visibleText } from '../../base/index.ts';
 import type { QueueReport } from '../../reports/index.ts';
 import { problem, problemsOf, type PairView, type Wording } from './problem.ts';
 import {
@@ -146,6 +146,8 @@ export const QUEUE_PROBLEMS = problemsOf(worstFirst, {
   }),
 });
 
+export const queueSubject = (name: string): string => `Queue ${visibleText(name)}`;
+
 const messagesText = ({ messages }: QueueReport): string => countWithNoun(messages, 'message');
 
 function queueWords(
@@ -153,9 +155,12 @@ function queueWords(
   words: Pick<Wording, 'text' | 'todo' | 'addition'>,
   verb = 'show',
 ): Wording {
-  const name = shellQuote(queue.name);
-  const [command, detail] = [`lockstep queue ${verb} ${name}`, `Queue ${name}: ${queueText(queue)}.`];
-  return { subject: `Queue ${name}`, name: queue.name, command, detail, ...words };
+  const subject = queueSubject(queue.name);
+  const [command, detail] = [
+    `lockstep queue ${verb} ${shellQuote(queue.name)}`,
+    `${subject}: ${queueText(queue)}.`,
+  ];
+  return { subject, name: queue.name, command, detail, ...words };
 }
 
 /** `isSaid`: the reason of its stall ends with the same words. */

@@ -106,6 +106,22 @@ test('an active server that has not opened its ports for long is down', () => {
   expect([wordAfter(100), wordAfter(20_000)]).toEqual(['PROTECTED', 'DOWN']);
 });
 
+test('a problem shows a name as it is, and quotes it only in its command', () => {
+  const queue = {
+    name: "Bob's  orders",
+    state: 'ready',
+    messages: 0,
+    fill: 0,
+    oldestAt: null,
+    readers: 0,
+    deadLetters: 1,
+  };
+  const pair = { primary: { ...active, queues: [queue] }, secondary: passive };
+  expect(openProblems({ ...pair, verdict: pairVerdict(pair) }, 1).problems).toMatchObject([
+    { subject: "Queue Bob's  orders", command: expect.stringMatching(/^lockstep queue show ['"]/) },
+  ]);
+});
+
 test('a full queue holds up messages only if it refuses them', () => {
   const queue = {
     name: 'q',

@@ -162,6 +162,6 @@ test('a file is missing, nothing listens, or nobody answers', async () => {
   const silent = await listening(createServer(() => undefined));
   expect((await dialled(`mqtts://127.0.0.1:${silent}`, { ackTimeout: 1_000 })).result).toMatchObject({
     kind: 'later',
-    why: `127.0.0.1:${silent} is not responding`,
+    why: `127.0.0.1:${silent} accepts connections, but does not finish the TLS handshake`,
   });
 });

@@ -1,7 +1,5 @@
 /** A timeout names the step that it has interrupted. */
-import { once } from 'node:events';
-import { createServer } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { connectToDestination } from '../../../../src/features/forwards/io/connect.ts';
 import { connectionFailure } from '../../../../src/features/forwards/io/failures.ts';
 
@@ -19,11 +17,4 @@ test('a silent name server is not blamed on the other system', async () => {
   expect(await reasonFor('office.test', 1)).toBe(
     "the name of office can't be resolved, because no name server answers",
   );
-});
-
-test('a silent service is not blamed on the network', async () => {
-  const server = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  expect(await reasonFor('127.0.0.1', server.address().port)).toMatch(/does not finish the TLS handshake/);
 });
