@@ -106,6 +106,7 @@ export const SYMPTOMS: Readonly<Record<string, string>> = {
     'forward down, forward stuck, forward not working, forward not producer, forward not connect, forward grow',
   'operate/daily#logs': 'log, log file',
   'reference/queues#dead-letter-queues': 'dlq grow, dlq full',
+  'queues#dead-letters': 'replay dlq, return dlq, requeue dlq, poison message, poison',
   'clients/xa#decide-a-branch': 'xa stuck, transaction stuck, doubt',
   LS_PORT_BUSY: 'address already use, port already use, port use, eaddrinuse',
   LS_OPEN_FILES_LIMIT: 'too many open files, emfile, ulimit',

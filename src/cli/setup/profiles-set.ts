@@ -124,6 +124,10 @@ async function hashOf(client: ServerClient): Promise<string | undefined> {
   }
 }
 
+/** The keys whose effects on stored messages the active server would preview. */
+const REMOVES_MESSAGES =
+  /^(mqtt\.(sessionExpiryMax|queue)|(queues|queueSettings|durableSubscriptions|forwards)\b.*\.(messagesMax|sizeMax|ageMax|deleteAfter|whenFull|full)$)/;
+
 async function saveLocally(options: TargetOptions, changes: Changes): Promise<Saved> {
   const { ProfileThread, editStoppedPair } = await import('../../server/index.ts');
   dropPrivileges(homeDirectory(process.env), null);
@@ -133,5 +137,9 @@ async function saveLocally(options: TargetOptions, changes: Changes): Promise<Sa
     primary: new ProfileThread(requestFor('primary', options, 'run')),
     secondary: new ProfileThread(requestFor('secondary', options, 'run')),
   };
-  return editStoppedPair(files, changes);
+  const saved = await editStoppedPair(files, changes);
+  const keys = changes.map(({ key }) => key).filter((key) => REMOVES_MESSAGES.test(key));
+  if (saved.kind !== 'done' || keys.length === 0) return saved;
+  const unknown = `no server is running, so it is not known which messages ${keys.join(', ')} will remove after the start [LS_PREVIEW_FAILED]`;
+  return { ...saved, warnings: [...warningsOf(saved), unknown] };
 }

@@ -52,8 +52,8 @@ export const CLIENT_PROBLEMS = problemsOf(activeServer, {
     find: ({ deniedPublishers }) => deniedPublishers?.[0],
     words: ({ clientId, user, topic }, { deniedPublishers = [] }) => ({
       subject: 'Denied messages',
-      text: `client ${quoted(clientId)} (${user === null ? 'anonymous' : `user ${quoted(user)}`}) was disconnected, because no rule allows it to publish to ${quoted(topic)}${deniedPublishers.length > 1 ? '. Other clients were too' : ''}`,
-      todo: 'allow the topic, or correct the client',
+      text: `client ${quoted(clientId)} (${user === null ? 'anonymous' : `user ${quoted(user)}`}) was disconnected, because the rules don't let it publish to ${quoted(topic)}${deniedPublishers.length > 1 ? '. Other clients were too' : ''}`,
+      todo: 'allow the topic, remove the rule that denies it, or correct the client',
       command: 'lockstep rule list',
     }),
   }),

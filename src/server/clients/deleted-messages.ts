@@ -1,5 +1,5 @@
 /** Counts the messages that are deleted with sessions: their own, and those of shared subscriptions that lose their last member. */
-import type { Broker, Queue } from '../../core/broker/index.ts';
+import type { Broker, Queue, Subscription } from '../../core/broker/index.ts';
 import type { ListedClient } from './listed-clients.ts';
 
 export class DeletedMessages {
@@ -11,16 +11,20 @@ export class DeletedMessages {
   }
 
   /** Returns the number of messages that go with this session, if those that were added before end too. Call it before the session ends. */
-  add({ clientId, queue, amqp }: ListedClient): number {
+  add({ clientId, queue, amqp }: Pick<ListedClient, 'clientId' | 'queue' | 'amqp'>): number {
     const session = amqp === undefined ? this.#broker.sessionOf(clientId) : null;
     let messages = queue.length;
-    for (const subscription of session?.subscriptions.values() ?? []) {
-      const shared = this.#broker.sharedSubscription(subscription)?.queue;
-      if (shared?.isDurable !== true) continue;
-      const left = (this.#membersLeft.get(shared) ?? shared.members.size) - 1;
-      this.#membersLeft.set(shared, left);
-      if (left === 0) messages += shared.messages.length;
-    }
+    for (const subscription of session?.subscriptions.values() ?? [])
+      messages += this.addSubscription(subscription);
     return messages;
+  }
+
+  /** The same for one subscription of a durable session. */
+  addSubscription(subscription: Subscription): number {
+    const shared = this.#broker.sharedSubscription(subscription)?.queue;
+    if (shared?.isDurable !== true) return 0;
+    const left = (this.#membersLeft.get(shared) ?? shared.members.size) - 1;
+    this.#membersLeft.set(shared, left);
+    return left === 0 ? shared.messages.length : 0;
   }
 }

@@ -13,6 +13,7 @@ import {
 } from '../../core/broker/index.ts';
 import type { AccessOptions } from '../../runtime/access/index.ts';
 import type { Connections, Destinations } from '../../runtime/connections/index.ts';
+import { DeletedMessages } from './deleted-messages.ts';
 
 /** Number of sessions to end at a time. */
 const END_BATCH = 200;
@@ -50,8 +51,11 @@ export class UserRemoval {
   ): Generator<Readonly<{ kind: 'session' | 'queue'; name: string; messages: number }> | null> {
     const { broker } = this.#deps;
     if (this.#isStillUsed(name)) return;
-    for (const { user, clientId, queue } of broker.sessions())
-      yield user === name ? { kind: 'session', name: clientId, messages: queue.length } : null;
+    const deleted = new DeletedMessages(broker);
+    for (const session of broker.sessions())
+      yield session.user === name
+        ? { kind: 'session', name: session.clientId, messages: deleted.add(session) }
+        : null;
     for (const queue of broker.queues.all())
       yield ownerOf(queue) === name
         ? {
@@ -80,7 +84,8 @@ export class UserRemoval {
         .slice(at, at + END_BATCH)
         .filter(({ clientId }) => broker.sessionOf(clientId)?.user === name);
       ended.sessions += batch.length;
-      for (const { queue } of batch) ended.messages += queue.length;
+      const deleted = new DeletedMessages(broker);
+      for (const session of batch) ended.messages += deleted.add(session);
       await this.#end(batch.map(({ clientId }) => clientId));
     }
     const queues = broker.queues.all().filter((queue) => ownerOf(queue) === name);

@@ -16,6 +16,7 @@ import type { Profile } from '../../profile/index.ts';
 import { liveBoundsOf } from '../../runtime/connections/index.ts';
 import { profileQueues, dropWarning, overflowOf } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import { DeletedMessages } from '../clients/deleted-messages.ts';
 import { Affected, quoted } from './affected.ts';
 
 export type BacklogEffectDeps = Pick<ServerCore, 'broker' | 'resolver' | 'connections'>;
@@ -171,11 +172,13 @@ function* expiryEffects(
 ): SlicedWork<string[]> {
   const now = connections.knownPairTime() ?? 0;
   const [sessions, subscriptions] = [new Affected(), new Affected()];
-  const { sessionExpiryMax } = next.mqtt;
+  const [{ sessionExpiryMax }, deleted] = [next.mqtt, new DeletedMessages(broker)];
   if (sessionExpiryMax < Math.min(before.mqtt.sessionExpiryMax, NEVER_EXPIRES))
-    for (const { clientId, detachedAt, expiresAt, queue } of broker.sessions()) {
-      if (detachedAt !== null && (expiresAt ?? Infinity) > now + sessionExpiryMax * 1000)
-        sessions.add(fullText(clientId, queue.length), queue.length);
+    for (const session of broker.sessions()) {
+      if (session.detachedAt !== null && (session.expiresAt ?? Infinity) > now + sessionExpiryMax * 1000) {
+        const messages = deleted.add(session);
+        sessions.add(fullText(session.clientId, messages), messages);
+      }
       yield;
     }
   const { deleteAfter } = next.durableSubscriptions;

@@ -3,6 +3,7 @@ import { QUEUES, type SlicedWork } from '../../base/index.ts';
 import { LOSS_MARK, type Session } from '../../core/broker/index.ts';
 import type { AccessController, ClientIdentity } from '../../runtime/access/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
+import { DeletedMessages } from '../clients/deleted-messages.ts';
 import { Affected, clientText, quoted } from './affected.ts';
 
 export type ClientEffectDeps = Pick<ServerCore, 'broker' | 'connections' | 'amqp' | 'access'>;
@@ -52,16 +53,20 @@ export function* clientEffects(deps: ClientEffectDeps, comparison: AccessCompari
     }
   }
 
-  const [online, offline] = [new Affected(), new Affected()];
+  const [online, offline, shared] = [new Affected(), new Affected(), new Affected()];
+  const deleted = new DeletedMessages(broker);
   for (const session of connections.sessions()) {
     yield;
     if (isRemoved(session.user)) continue;
     const identity = identities.get(session) ?? ownerOf(session.user, session.clientId);
     const filters: string[] = [];
-    for (const { filter } of session.subscriptions.values()) {
-      if (filter !== LOSS_MARK.filter && isLost((access) => access.maySubscribe(identity, filter)))
-        filters.push(filter);
+    for (const subscription of session.subscriptions.values()) {
+      const { filter, group } = subscription;
       yield;
+      if (filter === LOSS_MARK.filter || !isLost((access) => access.maySubscribe(identity, filter))) continue;
+      filters.push(filter);
+      const messages = session.isDurable ? deleted.addSubscription(subscription) : 0;
+      if (messages > 0) shared.add(quoted(`$share/${group ?? ''}/${filter}`), messages);
     }
     if (filters.length > 0) (identities.has(session) ? online : offline).add(withFilters(identity, filters));
   }
@@ -102,6 +107,10 @@ export function* clientEffects(deps: ClientEffectDeps, comparison: AccessCompari
     ...offline.texts(
       'offline MQTT session',
       'will lose subscriptions, which undoing the change does not restore',
+    ),
+    ...shared.texts(
+      'shared subscription',
+      `will lose its last member, and be deleted with ${shared.messages}`,
     ),
     ...links.texts('AMQP, OpenWire or STOMP client', 'will lose producers or consumers'),
     ...suspended.texts('durable subscription', 'will get no new messages'),

@@ -14,6 +14,7 @@ import { access, guarded, user } from '../../runtime/connections/amqp/guarded-pa
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { open, publish, subscribe } from '../../support/memory/broker-harness.ts';
 import { OpenWireClient } from '../../support/memory/openwire-client.ts';
+import { plainSubscription } from '../../../src/core/broker/index.ts';
 
 const rule = (who: string, filter: string, more: Partial<Rule> = {}): Rule => ({
   effect: 'allow',
@@ -132,6 +133,28 @@ test("a new password names the user's clients, and a removal also its sessions a
     expect.stringMatching(
       /^12 MQTT sessions will be deleted with 24 messages: "van-0" \(2 messages\), .* and 2 more$/,
     ),
+  ]);
+});
+
+test('a shared subscription goes with its last member, and so do its messages', async () => {
+  const pair = await guarded();
+  const join = (id: string, user: string) => [
+    open(id, { user }),
+    { type: 'subscribe', clientId: id, subscriptions: [{ ...plainSubscription('v', 1), group: 'g' }] },
+  ];
+  await pair.commit(...join('van', 'ann'), publish('v', '1'), publish('v', '2'));
+  const denial = (who: Rule['who']) =>
+    adding({ effect: 'deny', who, action: 'subscribe', filter: 'v', clientId: null });
+  const ann = { kind: 'user', name: 'ann' } as const;
+  expect(await effectsOf(pair, { type: 'removeUser', name: 'ann' })).toEqual([
+    expect.stringContaining('deleted with 2 messages'),
+  ]);
+  expect((await effectsOf(pair, denial(ann))).at(-1)).toMatch(
+    /last member, and be deleted with 2 messages: "\$share\/g\/v"/,
+  );
+  await pair.commit(...join('truck', 'bob'));
+  expect(await effectsOf(pair, { type: 'removeUser', name: 'ann' })).toEqual([
+    expect.stringContaining('deleted with 0 messages'),
   ]);
 });
 
