@@ -60,6 +60,8 @@ export class SimDisk {
   #slowness = 1;
   #isHeld = false;
   #isFull = false;
+  /** The server has looked at the free space since it was last limited, and before it was gone. */
+  #isLimitSeen = true;
   /** Maximum size of the stores in bytes; null for no limit. */
   #size: number | null = null;
   #failsNext = false;
@@ -144,9 +146,11 @@ export class SimDisk {
   /** Limits the growth of the stores. A server that monitors its space never reaches this limit. */
   limitSpace(bytes: number): void {
     this.#size = this.#used() + bytes;
+    this.#isLimitSeen = false;
   }
 
   get space(): DiskSpace {
+    this.#isLimitSeen ||= !this.#isUsedUp;
     const total = this.#size ?? ENDLESS;
     const free = this.#isFull ? 0 : total - (this.#size === null ? 0 : this.#used());
     return { place: 'the simulated disk', free, reusable: 0, total };
@@ -199,7 +203,7 @@ export class SimDisk {
   async write(run: number): Promise<void> {
     await this.delay(run);
     if (this.#isFull) throw new JournalError(DISK_FAILURES.full);
-    if (this.#isUsedUp) throw new JournalError(DISK_FAILURES.usedUp);
+    if (this.#isUsedUp) throw this.#usedUpError();
     if (!this.#failsNextWrite) return;
     this.#failsNextWrite = false;
     throw new JournalError(DISK_FAILURES.write);
@@ -235,8 +239,7 @@ export class SimDisk {
   #finish(operation: DiskOperation): void {
     this.#pending = this.#pending.filter((other) => other !== operation);
     if (this.#isFull && operation.needsSpace) return operation.failed(new JournalError(DISK_FAILURES.full));
-    if (this.#isUsedUp && operation.needsSpace)
-      return operation.failed(new JournalError(DISK_FAILURES.usedUp));
+    if (this.#isUsedUp && operation.needsSpace) return operation.failed(this.#usedUpError());
     if (this.#failsNext) {
       this.#failsNext = false;
       // The system now considers its pages clean. It will never write them, and no later sync reports this.
@@ -245,6 +248,11 @@ export class SimDisk {
     }
     operation.effect();
     operation.done();
+  }
+
+  /** No server can foresee what another program takes between its check and its write. */
+  #usedUpError(): JournalError {
+    return new JournalError(this.#isLimitSeen ? DISK_FAILURES.usedUp : DISK_FAILURES.full);
   }
 
   get #isUsedUp(): boolean {
