@@ -83,7 +83,7 @@ export type OperatorLogin = Readonly<{
 export interface OperatorAuthenticator {
   /** Returns null for a wrong name or password, and `wait` after too many of them or during too many logins. */
   byPassword(login: OperatorLogin): Promise<Principal | 'wait' | null>;
-  /** Null unless the server is still without the accounts. Rejects if they don't come soon. */
-  awaitAccounts?(): Promise<void> | null;
+  /** Null unless the server may still get the accounts, or that of this token. Rejects if they don't come soon. */
+  awaitAccounts?(token: string | null): Promise<void> | null;
   byToken(token: string): Principal | null;
 }

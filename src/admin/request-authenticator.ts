@@ -45,7 +45,9 @@ export function createRequestAuthenticator({
       isToken(credential)
         ? requireLogin(operatorAuthenticator.byToken(credential))
         : byPassword(operatorAuthenticator, credential, request);
-    return operatorAuthenticator.awaitAccounts?.()?.then(logIn) ?? logIn();
+    return (
+      operatorAuthenticator.awaitAccounts?.(isToken(credential) ? credential : null)?.then(logIn) ?? logIn()
+    );
   };
 }
 

@@ -305,7 +305,13 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     directoryOperators,
     metadata,
     changes,
-    mayLackState: () => pair.state === 'PASSIVE_SYNC' || isVirgin(replication.replica.view()),
+    mayLackState: () => {
+      const { replica } = replication;
+      if (pair.takesClients || pair.state === 'PASSIVE') return false;
+      return (
+        pair.state === 'PASSIVE_SYNC' || isVirgin(replica.view()) || replica.appliedSeq < replica.lastSeq
+      );
+    },
     time,
     passwordVerifier: new PasswordVerifier(new NodeScrypt(), secret, deps.semaphore),
     trustedAddresses: openTrustedAddresses(profile.store.path),

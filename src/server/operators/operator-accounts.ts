@@ -45,7 +45,7 @@ type ParsedOperators = Readonly<{ text: string; operators: Operators; users: Rea
 export type OperatorAccountsDeps = Readonly<{
   metadata: Pick<ReplicatedMetadata, 'read'>;
   changes: MetadataUpdates;
-  /** True while the store is empty, or is being synchronised. */
+  /** True while the store is empty, is being synchronised, or has entries that a start has not applied yet. */
   mayLackState: () => boolean;
   passwordVerifier: PasswordVerifier;
   /** Gets the logins whose names are not local. */
@@ -98,9 +98,10 @@ export class OperatorAccounts implements OperatorAuthenticator {
     return this.#deps.changes.serialised(OPERATORS_NOTE, () => this.#change(change));
   }
 
-  awaitAccounts(): Promise<void> | null {
+  awaitAccounts(token: string | null): Promise<void> | null {
     const { metadata, mayLackState, clock } = this.#deps;
-    const areMissing = (): boolean => mayLackState() && !metadata.read(OPERATORS_NOTE);
+    const areMissing = (): boolean =>
+      mayLackState() && (token === null ? !metadata.read(OPERATORS_NOTE) : this.byToken(token) === null);
     const wait = async (until: number): Promise<void> => {
       while (areMissing()) {
         if (clock.now() >= until) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());

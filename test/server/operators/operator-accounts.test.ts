@@ -190,16 +190,19 @@ test('a server that is still copying the accounts waits for them, and never call
   const accounts = new OperatorAccounts({
     metadata: { read: (name) => notes.get(name) ?? null },
     mayLackState: () => true,
+    time: () => 0,
     trustedAddresses: { trustedAddresses: {} },
     clock: { now: () => time.now, after: (_, act) => timers.push(act) },
   });
-  const late = accounts.awaitAccounts();
+  const late = accounts.awaitAccounts(null);
   time.now = 10_000;
   timers.pop()();
   await expect(late).rejects.toMatchObject({ code: 'LS_ADMIN_EARLY' });
-  const inTime = accounts.awaitAccounts();
+  const inTime = accounts.awaitAccounts(null);
   notes.set(OPERATORS_NOTE, '{}');
   timers.pop()();
   await inTime;
-  expect(accounts.awaitAccounts()).toBeNull();
+  expect(accounts.awaitAccounts(null)).toBeNull();
+  // A new token may be in an entry that is not applied yet.
+  expect(accounts.awaitAccounts(newToken())).not.toBeNull();
 });
