@@ -1,6 +1,8 @@
 /** Counts the messages that are deleted with sessions: their own, and those of shared subscriptions that lose their last member. */
 import type { Broker, Queue, Subscription } from '../../core/broker/index.ts';
-import type { ListedClient } from './listed-clients.ts';
+
+/** `amqp`: present for a client of another protocol than MQTT. */
+type Client = Readonly<{ clientId: string; queue: Readonly<{ length: number }>; amqp?: unknown }>;
 
 export class DeletedMessages {
   readonly #broker: Pick<Broker, 'sharedSubscription' | 'sessionOf'>;
@@ -11,7 +13,7 @@ export class DeletedMessages {
   }
 
   /** Returns the number of messages that go with this session, if those that were added before end too. Call it before the session ends. */
-  add({ clientId, queue, amqp }: Pick<ListedClient, 'clientId' | 'queue' | 'amqp'>): number {
+  add({ clientId, queue, amqp }: Client): number {
     const session = amqp === undefined ? this.#broker.sessionOf(clientId) : null;
     let messages = queue.length;
     for (const subscription of session?.subscriptions.values() ?? [])
