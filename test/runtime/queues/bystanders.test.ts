@@ -127,7 +127,7 @@ test('while the server searches, the status does not blame the program', async (
     flowOf(
       server.broker.queue('q'),
       [earlier],
-      { connections: { connectionOf: () => null }, broker: server.broker },
+      { connections: { connectionOf: () => null, memoryAlarm: { isOn: false } }, broker: server.broker },
       server.context.pairClock.now(),
     ).stall;
   const consumer = server.receiver('q', { selector: "JMSType = 'sound'" });

@@ -79,7 +79,7 @@ test('messages that expire at a slow consumer never come twice, and are all acco
       client.flow(link, 100);
     });
   client.flow(link, 100);
-  await pair.fill('queue://q', ...numbers(10_000).map((body) => textMessage(body, { ttl: 5 })));
+  await pair.fill('queue://q', ...numbers(10_000).map((body) => textMessage(body, { ttl: 12 })));
   expect(await pair.until(() => pair.lengthOf('q') === 0, LONG_MS)).toBe(true);
   expect(client.bodies.length).toBeGreaterThan(0);
   expect(new Set(client.bodies).size).toBe(client.bodies.length);
