@@ -64,7 +64,7 @@ export class SimForward implements QueueAccount {
   get dropReasons(): readonly DropReason[] {
     const whenFull = this.plan.source?.queue.settings.bounds.whenFull;
     // The forward's own limits don't apply to a queue that it reads.
-    if (whenFull !== undefined) return whenFull === 'refuse' ? ['expired'] : ['expired', 'full'];
+    if (whenFull !== undefined) return whenFull === 'refuse' ? ['expired'] : ['expired', 'full', 'disk'];
     const { limits, expired } = this.plan.settings;
     const dropsExpired = expired === 'drop' || !('kind' in this.plan.endpointSettings);
     return [
