@@ -310,7 +310,7 @@ export class PairDriver extends PairView {
     const { formats, replica } = this.#deps.replication;
     const isFounding = replica.lastSeq === 0 && record.forced.length === 0;
     await Promise.all([
-      this.isClaiming ? formats.beforeClaim(isFounding) : null,
+      this.isClaiming ? formats.beforeClaim(isFounding, this.context.mayFoundAlone) : null,
       replica.saveRecordSeen(record),
     ]);
     if (requestId === this.#requestIds.save) this.emit({ type: 'recordSaved' });

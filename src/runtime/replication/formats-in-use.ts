@@ -34,8 +34,8 @@ export class FormatsInUse {
   readonly #deps: FormatsInUseDeps;
   /** `recording`: in this store. `confirming`: the standby has not said yet that its store has recorded it too. */
   #step: 'none' | 'recording' | 'confirming' = 'none';
-  /** False if the peer that was connected last has the last release, or holds the step. */
-  #peerAllows = true;
+  /** False if the peer that was connected last has the last release, or holds the step. Null before the first one. */
+  #peerAllows: boolean | null = null;
   #hasLateHold = false;
   readonly #waiting: (() => void)[] = [];
 
@@ -90,10 +90,14 @@ export class FormatsInUse {
     return new Promise((resolve) => this.whenCurrent(() => resolve(null)));
   }
 
-  /** Call this when a claim is written, before its first entry. A new pair is current, unless either server rules that out. */
-  beforeClaim(isFounding: boolean): Promise<void> {
+  /**
+   * Call this when a claim is written, before its first entry. A new pair is current, unless either server rules that out.
+   * A server that was restarted in the middle of the founding no longer knows its peer, and so leaves the step for later.
+   */
+  beforeClaim(isFounding: boolean, mayFoundAlone: boolean): Promise<void> {
     const { knows, holdsUpgrade } = this.#deps;
-    const startsCurrent = isFounding && this.#peerAllows && !holdsUpgrade() && covers(knows, CURRENT_FORMATS);
+    const peerAllows = this.#peerAllows ?? mayFoundAlone;
+    const startsCurrent = isFounding && peerAllows && !holdsUpgrade() && covers(knows, CURRENT_FORMATS);
     return this.#record(startsCurrent ? CURRENT_FORMATS : LAST_RELEASE_FORMATS);
   }
 

@@ -130,6 +130,23 @@ describe('a new pair', () => {
     for (const holder of SERVERS)
       expect(formatsOf(await started(CURRENT_RELEASE, CURRENT_RELEASE, holder))).toEqual([7, 7]);
   });
+
+  test.each([
+    ['the last release', PREVIOUS_RELEASE, 7],
+    ['this release', CURRENT_RELEASE, 8],
+  ])('gets its standby of %s after a restart in the middle of the founding', async (_, secondary, format) => {
+    const pair = new TestPair({ releases: { primary: CURRENT_RELEASE, secondary } });
+    pair.primary.start();
+    pair.secondary.start();
+    expect(await pair.until(() => pair.share.reading().kind === 'record', LONG_MS)).toBe(true);
+    for (const name of SERVERS) pair.machines[name].crash();
+    pair.primary.start();
+    await pair.waitForStates('STANDALONE/-');
+    pair.secondary.start();
+    await pair.waitForStates('ACTIVE/PASSIVE');
+    await pair.run(2_000);
+    expect(formatsOf(pair)).toEqual([format, format]);
+  });
 });
 
 describe('the step to the current format', () => {
