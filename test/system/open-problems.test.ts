@@ -129,7 +129,10 @@ test.each([
 test('a problem links to its page of the manual, which is loaded only then; a search stays text', async () => {
   expect((await fetch(`${pageAddress(pair, 'primary')}manual.json`)).status).toBe(401);
   const page = await signedIn(pair, 'primary');
-  const link = page.getByRole('link', { name: 'Read more' }).first();
+  const link = page
+    .getByRole('listitem')
+    .filter({ hasText: 'ORDERS.NEW' })
+    .getByRole('link', { name: 'Read more' });
   await link.waitFor();
   const loaded = await page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name));
   expect(loaded.join()).not.toContain('manual');
