@@ -42,6 +42,7 @@ const ISOLATED = [
   'test/web/*.test.ts',
   'test/io/{ldap/host-addresses,net/many-certificates,platform/contract,side-process/side-process,store/free-list}.test.ts',
   'test/cli/{commands,decide-auto,queue-texts}.test.ts',
+  'test/features/forwards/io/silent-name-server.test.ts',
   'test/server/{operators/access-batch,queues/history-file,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
 
