@@ -105,7 +105,8 @@ export function* listenersReportOf(own: OwnListeners, clientHost: string): Slice
       coversClientHost: clientHost !== '' && covers(certificates, clientHost),
     });
   }
-  const { peer } = own.profile;
+  // After `lockstep replace`, only the file has the addresses of the new machine.
+  const { peer } = own.next;
   return { yourClientHost: peer.clientHost, yourHost: peer.host, sockets: socketsOf(own), tls };
 }
 

@@ -170,6 +170,13 @@ test.each<[string, (authority: TestAuthority) => Sets]>([
     () => ({ primary: sniFor('public.test') }),
   ],
   ['the other certificate has an earlier name of this server', (ca) => primaryWith(ca, 'alias-of-b.test')],
+  [
+    'this server has a new machine and address, and the other one has not been restarted since',
+    (ca) => ({
+      primaryNext: ['peer.clientHost=new.test'],
+      secondary: filesOf(ca.issue('new', { names: ['new.test'] })),
+    }),
+  ],
   ['only this server has an RSA key', () => withKeys('ec', 'rsa')],
   ['the other server has its own name in its directory', () => ({ primary: sniFor('alias-of-a.test') })],
   [
