@@ -36,6 +36,7 @@ export {
 } from './free-ports.ts';
 export { authorityFiles, expiryFor } from '../io/certificates/index.ts';
 export {
+  hasOutdatedCopy,
   keyElsewhereFile,
   newAuthorityFiles,
   presentChoices,

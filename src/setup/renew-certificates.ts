@@ -4,10 +4,12 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { errorCode, errorText } from '../base/index.ts';
 import { readTextFile, webAddressHosts, type Profile } from '../profile/index.ts';
 import {
   authorityFiles,
+  expiryFor,
   isKeyOf,
   isSignedBy,
   newAuthority,
@@ -59,12 +61,26 @@ export async function newAuthorityFiles(
   ];
 }
 
+const startOf = (text: string): number => Date.parse(new X509Certificate(text).validFrom);
+
 /** Returns those of the newest certificate on this machine, because the file for the other server may be an old copy. */
 export async function presentChoices({ primary, secondary }: PairProfiles): Promise<CertificateChoices> {
   const texts = await Promise.all([primary, secondary].map(({ tls }) => textOf(tls.certificateFile)));
-  const startOf = (text: string): number => Date.parse(new X509Certificate(text).validFrom);
   const [newest] = texts.flatMap((text) => text || []).sort((a, b) => startOf(b) - startOf(a));
   return newest === undefined ? USUAL_CHOICES : choicesIn(newest);
+}
+
+/**
+ * Returns true if this machine's copy of the other server's certificate is from the pair's authority, and is older than
+ * that server's address, the further names or the type of key.
+ */
+export async function hasOutdatedCopy(directory: string, own: Profile, other: Profile): Promise<boolean> {
+  const authority = (await textOf(authorityFiles(directory).certificate)) ?? '';
+  const [mine, copy] = await Promise.all([own, other].map(({ tls }) => textOf(tls.certificateFile)));
+  if (!copy || !isSignedBy(authority, copy)) return false;
+  if ((expiryFor(copy, own.peer.clientHost || own.peer.host) ?? 0) <= Date.now()) return true;
+  if (!mine || !isSignedBy(authority, mine)) return false;
+  return startOf(copy) <= startOf(mine) && !isDeepStrictEqual(choicesIn(copy), choicesIn(mine));
 }
 
 /** The file that makes the server send ca.key once the other one is in sync. */

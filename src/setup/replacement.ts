@@ -4,7 +4,7 @@
  */
 import { dirname, join, relative } from 'node:path';
 import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
-import { authorityFiles, expiryFor } from '../io/certificates/index.ts';
+import { authorityFiles, expiryFor, isSignedBy } from '../io/certificates/index.ts';
 import {
   applyChanges,
   generationFileOf,
@@ -23,6 +23,7 @@ import { OPEN, SECRET, serverEnvFile, type PairDirectories, type PlannedFile } f
 import {
   foreignFiles,
   hasCertificate,
+  hasOutdatedCopy,
   issuedFiles,
   readAuthority,
   textOf,
@@ -40,6 +41,8 @@ export type ReplacementRequest = ProfileLocation &
 export type ReplacementPlan = Readonly<{
   replacement: Omit<Replacement, 'generation'>;
   profiles: PairProfiles;
+  /** The new certificate and key, for the survivor's disk, from which a backup with profiles takes them. */
+  copies: readonly PlannedFile[];
   /** The survivor has the key of the pair's authority, and may send it. */
   sendsKey: boolean;
   /** Sentences for the operator. */
@@ -89,22 +92,27 @@ export async function planReplacement(request: ReplacementRequest): Promise<Repl
   const texts = await both(async (name) => edited(fileOf(request, name), before[name], changes[name]));
   const profiles = await both((name) => profileFrom(request, name, texts[name]));
   const authority = authorityFiles(directory);
-  const named = textsOf(profiles[server], FILE_KEYS).map(({ value }) => value);
+  const { files, notes, hasKey, copies, outdated } = await certificateFor(request, profiles);
+  const named = textsOf(profiles[server], FILE_KEYS).flatMap(({ value }) =>
+    outdated.includes(value) ? [] : value,
+  );
   const found = new Map<string, string>();
   for (const path of [authority.certificate, authority.elsewhere, ...named]) {
     const text = isBelow(directory, path) && path !== authority.key ? await textOf(path) : null;
     if (text) found.set(path, text);
   }
-  const { files, notes, hasKey } = await certificateFor(request, profiles);
   for (const { path, text } of files) if (isBelow(directory, path)) found.set(path, text);
   const carried = [...found].map(([path, text]) => ({
     path: relative(directory, path),
     text,
-    isPublic: [authority.certificate, profiles[server].tls.certificateFile].includes(path),
+    isPublic: [authority.certificate, ...SERVERS.map((name) => profiles[name].tls.certificateFile)].includes(
+      path,
+    ),
   }));
   return {
     replacement: { server, kind, directory, home, profiles: texts, files: carried },
     profiles,
+    copies,
     sendsKey: hasKey && !found.has(authority.elsewhere),
     notes,
   };
@@ -137,26 +145,32 @@ function addressChanges(
   return server === 'primary' ? { primary: own, secondary: other } : { primary: other, secondary: own };
 }
 
+/** `files`: for the new machine. `outdated`: the paths of files that it must not get as they are. */
+type CertificatePlan = Pick<ReplacementPlan, 'copies' | 'notes'> &
+  Readonly<{ files: readonly Omit<PlannedFile, 'mode'>[]; outdated: readonly string[]; hasKey: boolean }>;
+
 /** Issues a certificate if the pair's authority can. Otherwise the new machine shares that of the survivor. */
 async function certificateFor(
   { server, directory }: ReplacementRequest,
   profiles: PairProfiles,
-): Promise<Readonly<{ files: readonly Omit<PlannedFile, 'mode'>[]; notes: string[]; hasKey: boolean }>> {
-  const survivor = otherServer(server);
-  const [{ tls }, own] = [profiles[server], profiles[survivor]];
+): Promise<CertificatePlan> {
+  const [{ tls }, own] = [profiles[server], profiles[otherServer(server)]];
   const authority = await readAuthority(directory).catch(() => null);
-  const nothing = { files: [], notes: [], hasKey: authority !== null };
+  const isOutdated = await hasOutdatedCopy(directory, own, profiles[server]);
+  const outdated = isOutdated ? [tls.certificateFile, tls.keyFile] : [];
+  const nothing = { files: [], copies: [], notes: [], outdated, hasKey: authority !== null };
   if (!hasCertificate(profiles[server])) return nothing;
+  const hasOwnPaths = tls.certificateFile !== own.tls.certificateFile && tls.keyFile !== own.tls.keyFile;
   if (authority !== null) {
     const foreign = await Promise.all([tls, own.tls].map((one) => foreignFiles(one, authority.certificate)));
-    if (foreign.flat().length === 0)
-      return {
-        ...nothing,
-        files: issuedFiles(authority, profiles[server], profiles, await presentChoices(profiles)),
-      };
+    if (foreign.flat().length === 0) {
+      const files = issuedFiles(authority, profiles[server], profiles, await presentChoices(profiles));
+      const isKept = hasOwnPaths && files.every(({ path }) => dirname(path) === join(directory, server));
+      return { ...nothing, files, copies: isKept ? files : [] };
+    }
   }
   const host = own.peer.clientHost || own.peer.host;
-  for (const source of [tls, own.tls]) {
+  for (const source of isOutdated ? [own.tls] : [tls, own.tls]) {
     const [certificate, key] = await Promise.all([textOf(source.certificateFile), textOf(source.keyFile)]);
     if (!certificate || !key || (expiryFor(certificate, host) ?? 0) <= Date.now()) continue;
     const files = [
@@ -169,8 +183,16 @@ async function certificateFor(
       notes: [`The new machine gets a copy of ${source.certificateFile} and its key.`],
     };
   }
-  const note = `This machine has no certificate for ${host}, and can't issue one. Get one for the new machine before you start it (docs/operate/replace.md).`;
-  return { ...nothing, notes: [note] };
+  const note = `This machine has no certificate for ${host}, and can't issue one. Get one for the new machine before you start it`;
+  const text = (await textOf(own.tls.certificateFile)) ?? '';
+  if (!isSignedBy((await textOf(authorityFiles(directory).certificate)) ?? '', text))
+    return { ...nothing, notes: [`${note} (docs/operate/replace.md).`] };
+  return {
+    ...nothing,
+    // `lockstep certificates` takes the further names and the type of key from it.
+    files: hasOwnPaths ? [{ path: own.tls.certificateFile, text }] : [],
+    notes: [`${note}: run lockstep certificates --ca-key <file> there.`],
+  };
 }
 
 /** Returns the profiles with the paths that they have on the survivor. */

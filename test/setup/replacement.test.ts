@@ -1,12 +1,14 @@
 /** The files for a new machine: what they carry, what they never carry, and which machines are refused. */
 import { X509Certificate } from 'node:crypto';
 import { appendFile, chown, readFile, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { caKeyFinding } from '../../src/core/doctor/index.ts';
+import { choicesIn, serverCertificate } from '../../src/io/certificates/index.ts';
 import { loadProfile, pairIssues } from '../../src/profile/index.ts';
 import { thisMachine, type Machine } from '../../src/setup/machine.ts';
-import { filesFor, newPair } from '../../src/setup/plan.ts';
+import { certificateFiles, filesFor, newPair } from '../../src/setup/plan.ts';
+import { renewedCertificateFiles } from '../../src/setup/renew-certificates.ts';
 import { parseReplacementFile, replacementFileText } from '../../src/setup/replacement-file.ts';
 import { planNewMachine, planReplacement, type ReplacementRequest } from '../../src/setup/replacement.ts';
 import { overwriteFiles, writeNewFiles } from '../../src/setup/write-files.ts';
@@ -19,14 +21,18 @@ const machineAt = (address: string, name = 'eth0'): Machine => ({
 });
 
 /** The secondary has survived. */
-async function survivor({ hasKey = true, clients = '10.0.0.1 10.0.0.2' } = {}) {
+async function survivor({ hasKey = true, clients = '10.0.0.1 10.0.0.2', chosen = {} } = {}) {
   const root = await scratchDirectory('replacement');
   const place = (name: string) => ({ directory: join(root, name), home: join(root, `${name}-data`) });
   const [old, fresh] = [place('old'), place('new')];
-  const pair = newPair({
-    ...{ name: 'plant-a', primary: '10.0.0.1', secondary: '10.0.0.2', on: 'primary', clients, tls: 'yes' },
-    ...{ share: '', gateway: '', witness: '10.0.0.9:8303', floating: '10.0.0.10/24 dev eth0' },
-  });
+  const pair = newPair(
+    {
+      ...{ name: 'plant-a', primary: '10.0.0.1', secondary: '10.0.0.2', on: 'primary', clients, tls: 'yes' },
+      ...{ share: '', gateway: '', witness: '10.0.0.9:8303', floating: '10.0.0.10/24 dev eth0' },
+    },
+    0,
+    chosen,
+  );
   await writeNewFiles(filesFor(pair.for.secondary, old), old);
   const key = pair.authority?.key ?? '';
   if (hasKey) await writeFile(join(old.directory, 'ca.key'), key);
@@ -41,7 +47,13 @@ async function survivor({ hasKey = true, clients = '10.0.0.1 10.0.0.2' } = {}) {
   };
   const certificate = async () =>
     new X509Certificate(await readFile(join(fresh.directory, 'primary/server.crt')));
-  return { old, fresh, key, plan, certificate };
+  /** Leaves a copy of the primary's certificate with an elliptic key, as an earlier renewal does. */
+  const leaveOldCopy = (): Promise<void> => {
+    const files = ['crt', 'key'].map((end) => join(old.directory, `primary/server.${end}`));
+    const issued = serverCertificate(pair.authority, 'old copy', ['10.0.0.1']);
+    return overwriteFiles(certificateFiles({ certificateFile: files[0], keyFile: files[1] }, issued));
+  };
+  return { old, fresh, key, plan, certificate, leaveOldCopy };
 }
 
 test('a new machine gets its addresses, its interface, a certificate and the files of its profile, but not ca.key', async () => {
@@ -90,8 +102,52 @@ test("without ca.key, the new machine gets the survivor's certificate if that co
   ]);
   const moved = await plan({ address: '10.0.0.3' });
   expect(moved.notes.join()).toContain('no certificate for 10.0.0.3');
-  expect(moved.replacement.files.map(({ path }) => path)).toEqual(['ca.crt']);
+  expect(moved.replacement.files.map(({ path }) => path)).toEqual(['ca.crt', 'secondary/server.crt']);
 });
+
+const CHOSEN = { keyType: 'rsa', names: ['mq.test'] };
+
+test('a new certificate has the further names and the type of key, and the survivor keeps a copy for backups', async () => {
+  const { old, plan } = await survivor({ chosen: CHOSEN });
+  const { replacement, copies } = await plan({ address: '10.0.0.3' });
+  const { text } = replacement.files.find(({ path }) => path === 'primary/server.crt');
+  expect(choicesIn(text)).toEqual(CHOSEN);
+  expect(copies).toMatchObject([
+    { path: join(old.directory, 'primary/server.crt'), text },
+    { path: join(old.directory, 'primary/server.key'), mode: 0o600 },
+  ]);
+});
+
+test.each([undefined, '10.0.0.3'])(
+  'without ca.key, further names and RSA keys outlast an old copy on the survivor (new address: %s)',
+  async (address) => {
+    const { old, fresh, key, plan, certificate, leaveOldCopy } = await survivor({ hasKey: false });
+    const [keyFile, own] = [join(old.home, 'safe.key'), join(old.directory, 'secondary/server.crt')];
+    await writeFile(keyFile, key);
+    await leaveOldCopy();
+    const renewed = await renewedCertificateFiles(old.directory, (await plan()).profiles, keyFile, CHOSEN);
+    await overwriteFiles(renewed.filter(({ path }) => dirname(path) === dirname(own)));
+
+    const { replacement, notes } = await plan({ address });
+    const { files, missing } = await planNewMachine(replacement, fresh, machineAt(address ?? '10.0.0.1'));
+    await writeNewFiles(files, fresh);
+    expect(missing).toHaveLength(address === undefined ? 0 : 2);
+    if (address !== undefined) {
+      expect(notes.join()).toContain('run lockstep certificates --ca-key <file> there');
+      const load = (server) =>
+        loadProfile({
+          ...fresh,
+          file: join(fresh.directory, server, 'peer.yaml'),
+          server,
+          sets: [],
+          purpose: 'look',
+        });
+      const profiles = { primary: await load('primary'), secondary: await load('secondary') };
+      await overwriteFiles(await renewedCertificateFiles(fresh.directory, profiles, keyFile));
+    }
+    expect(choicesIn((await certificate()).toString())).toEqual(CHOSEN);
+  },
+);
 
 test('the file survives an e-mail, and is refused if it is cut off or names a path outside its directory', async () => {
   const { replacement } = await (await survivor()).plan();

@@ -20,7 +20,7 @@ import {
   type Profile,
 } from '../../profile/index.ts';
 import type { MachineFiles, SavedFile, SavedMachine } from '../../rescue/index.ts';
-import { expiryFor } from '../../setup/index.ts';
+import { expiryFor, hasOutdatedCopy } from '../../setup/index.ts';
 import { pairOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -66,7 +66,7 @@ export async function collectMachineFiles(running: Profile, options: TargetOptio
   const content = Buffer.from(events.map(eventLine).join('')).toString('base64');
   const machines: Partial<Record<ServerName, SavedMachine>> = {};
   for (const profile of theirs === null ? [own] : [own, theirs]) {
-    const { files, missing } = await namedFiles(profile, own, notes);
+    const { files, missing } = await namedFiles(directory, profile, own, notes);
     const log = { path: pairLogPath(profile.store.path), content, isPublic: false, paths: [] };
     // Without its generation, the other machine would not count as newer than one that it has replaced.
     const generation =
@@ -105,10 +105,15 @@ async function savedProfile(profile: Profile, file: string): Promise<SavedFile[]
  * Returns the files that `profile` names. For one that only the other machine has, the file that the same key names in
  * `own` takes its place if it can.
  */
-async function namedFiles(profile: Profile, own: Profile, notes: Note[]): Promise<SavedMachine> {
+async function namedFiles(
+  directory: string,
+  profile: Profile,
+  own: Profile,
+  notes: Note[],
+): Promise<SavedMachine> {
   const files: SavedFile[] = [];
   const missing: string[] = [];
-  const certificates = await certificateSources(profile, own);
+  const certificates = await certificateSources(directory, profile, own);
   for (const { key, path } of pathKeysOf(profile).filter((one) => /File$|\.sniDirectory$/.test(one.key))) {
     const wanted = valueAt(profile, path);
     if (typeof wanted !== 'string' || wanted === '') continue;
@@ -138,13 +143,13 @@ async function namedFiles(profile: Profile, own: Profile, notes: Note[]): Promis
 }
 
 /** Returns the profile whose certificate and key the server of `profile` gets; none if neither would work. */
-async function certificateSources(profile: Profile, own: Profile): Promise<Profile[]> {
+async function certificateSources(directory: string, profile: Profile, own: Profile): Promise<Profile[]> {
   if (profile === own) return [own];
   const { certificateFile, keyFile } = profile.tls;
   // Each machine may have its own certificate at the same path.
   const isCopied =
     certificateFile !== own.tls.certificateFile && [certificateFile, keyFile].every(existsSync);
-  if (isCopied) return [profile];
+  if (isCopied && !(await hasOutdatedCopy(directory, own, profile))) return [profile];
   const certificate = await readFile(own.tls.certificateFile, 'utf8').catch(() => '');
   return expiryFor(certificate, own.peer.clientHost || own.peer.host) === null ? [] : [own];
 }

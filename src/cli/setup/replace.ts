@@ -105,7 +105,11 @@ async function replace(lost: ServerName, options: ReplaceOptions): Promise<void>
     for (const server of SERVERS) undo.push(await rewrite(fileOf(server), plan.replacement.profiles[server]));
     const generation = await refuseOldMachine(own, lost);
     const text = replacementFileText({ ...plan.replacement, generation }, profile.pair.name);
-    await overwriteFiles([{ path, text, mode: 0o600 }, ...(plan.sendsKey ? [sendKeyFile(directory)] : [])]);
+    await overwriteFiles([
+      { path, text, mode: 0o600 },
+      ...plan.copies,
+      ...(plan.sendsKey ? [sendKeyFile(directory)] : []),
+    ]);
   } catch (error) {
     for (const step of undo) await step();
     throw error;

@@ -84,6 +84,31 @@ test("the other server gets this one's certificate and key if they fit, also in 
   expect(await readFile(join(next, 'secondary/peer.generation'), 'utf8')).toBe('2\n');
 });
 
+test.each([
+  ['is current', ['127.0.0.1'], 'rsa', 'secondary'],
+  ['has an earlier address', ['127.0.0.9'], 'rsa', 'primary'],
+  ['has an earlier type of key', ['127.0.0.1'], 'ec', 'primary'],
+] as const)(
+  "if the copy of the other server's certificate %s, the backup has one that works",
+  async (_, hosts, keyType, used) => {
+    const { root, directory, save, rebuild } = await machine();
+    const authority = newAuthority('plant');
+    await writeFile(join(directory, 'ca.crt'), authority.certificate);
+    for (const [server, issued] of Object.entries({
+      secondary: serverCertificate(authority, 'secondary', hosts, { keyType, names: [] }),
+      primary: serverCertificate(authority, 'primary', ['127.0.0.1'], { keyType: 'rsa', names: [] }),
+    })) {
+      await writeFile(join(directory, server, 'server.crt'), issued.certificate);
+      await writeFile(join(directory, server, 'server.key'), issued.key);
+    }
+    await save();
+    await rebuild('secondary', '--directory', join(root, 'next'));
+    expect(await readFile(join(root, 'next/secondary/server.crt'), 'utf8')).toBe(
+      await readFile(join(directory, used, 'server.crt'), 'utf8'),
+    );
+  },
+);
+
 test('both commands name the files that the backup does not have', async () => {
   const { directory, save, rebuild } = await machine(['only-the-primary.example']);
   expect(await save()).toMatch(/secondary\/server\.crt, .*secondary\/server\.key.*LS_CLI_BACKUP_MISSING/);
