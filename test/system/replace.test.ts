@@ -21,6 +21,8 @@ import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const manual = new ManualPage('operate/replace.md');
 const ACTIVE = /Server switched to (?:ACTIVE|STANDALONE) \(/;
+/** Verifies a further name, and knows no elliptic keys. */
+const RSA_DEVICE = { servername: 'mq.test', maxVersion: 'TLSv1.2', ciphers: 'AES128-GCM-SHA256' };
 
 /** The arguments of each line that runs `lockstep`. */
 const commandsIn = (lines: readonly string[]): string[][] =>
@@ -50,6 +52,7 @@ async function setUp(number: number, lock: 'witness' | 'share') {
   await mkdir(third);
   await machines.primary.init(
     ...['--name', 'plant-a', '--primary', host(1), '--secondary', host(2), '--on', 'primary', '--tls', 'yes'],
+    ...['--certificate-names', 'mq.test', '--key-type', 'rsa'],
     ...(lock === 'witness' ? ['--witness', host(9)] : ['--share', third, '--gateway', `${host(9)}:9`]),
   );
   await machines.secondary.init('--from', join(machines.primary.directory, 'for-secondary.yaml'));
@@ -150,7 +153,7 @@ test(
     await destroy(servers.secondary);
     await fresh.lockstep('wait', 'serving');
     const received = new Set<string>();
-    const back = await connect(1, survivor, session);
+    const back = await connect(1, survivor, { ...session, ...RSA_DEVICE });
     await new Promise<void>((resolve, reject) =>
       back.once('error', reject).on('message', (_, payload) => {
         if (received.add(payload.toString()).size === sent.length) resolve();
@@ -249,6 +252,26 @@ test(
   },
 );
 
+test('a new pair that keeps ca.key elsewhere does not try to send it', { tags: ['slow'] }, async () => {
+  const machine = new UserEnvironment(await scratchDirectory('replace'));
+  const host = (last: number): string => `127.${100 + (process.pid % 100)}.17.${last}`;
+  await machine.init(
+    '--primary',
+    host(1),
+    '--secondary',
+    host(2),
+    '--witness',
+    host(9),
+    '--on',
+    'primary',
+    '--tls',
+    'yes',
+  );
+  expect(await readdir(machine.directory)).toContain('ca.key.send');
+  await machine.lockstep('certificates', '--key-elsewhere');
+  expect(await readdir(machine.directory)).not.toContain('ca.key.send');
+});
+
 test(
   'after a theft, the steps of the manual lock out the stolen secret and authority',
   { tags: ['long'] },
@@ -276,7 +299,7 @@ test(
     fresh.serve('primary');
     await restarted.line(/Copied ca\.key/);
     await fresh.lockstep('switchover');
-    await connected(await connect(1, survivor));
+    await connected(await connect(1, survivor, RSA_DEVICE));
     await expect(connected(await connect(1, stolen))).rejects.toThrow(/certificate/);
     expect(await stolen.runFailing('switchover')).toMatch(/^5 /);
   },

@@ -26,6 +26,7 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { refuseCopy } from '../copied-profile.ts';
+import { platform } from '../../io/platform/index.ts';
 import { readTextFile } from '../../profile/index.ts';
 import { certificateOptions, choicesOf, type CertificateOptions } from './certificate-options.ts';
 
@@ -152,8 +153,10 @@ async function copyKey(options: TargetOptions): Promise<string[]> {
 
 async function keepKeyElsewhere(options: TargetOptions): Promise<string[]> {
   const directory = directoryOf(options);
-  const { key, elsewhere } = authorityFiles(directory);
+  const { key, send, elsewhere } = authorityFiles(directory);
   await overwriteFiles([keyElsewhereFile(directory)]);
+  // Otherwise the first start would warn that the key is missing.
+  await platform.remove(send, { force: true });
   return [
     `This server no longer sends or accepts ca.key. To undo that, delete ${elsewhere}.`,
     ...(existsSync(key) ? [`Move ${key} to a safe place.`] : []),
