@@ -57,12 +57,19 @@ export function defaultDirectories(environment: NodeJS.ProcessEnv): { directory:
   return { directory: config, home: resolve(environment['LOCKSTEP_HOME'] ?? state) };
 }
 
+/** Returns true if a package or an operator has installed this systemd unit. */
+export const hasUnit = (name: string): boolean =>
+  ['/usr/lib', '/etc'].some((place) => existsSync(`${place}/systemd/system/${name}.service`));
+
 /**
- * Returns the command that starts the server whose files are in `directory`. A package's service has its own
- * user, who could not read files written by `lockstep serve` as root.
+ * Returns the command that starts a server. `directory`: that of the first pair. A service has its own user, who could
+ * not read files written by `lockstep serve` as root.
  */
-export const startCommand = (directory: string): string =>
-  directory === '/etc/lockstep' && existsSync('/usr/lib/systemd/system/lockstep.service')
+export const startCommand = (
+  directory: string,
+  { instance }: Readonly<{ instance: string | undefined }>,
+): string =>
+  directory === '/etc/lockstep' && hasUnit(instance === undefined ? 'lockstep' : 'lockstep@')
     ? 'systemctl enable --now lockstep'
     : 'lockstep serve';
 

@@ -127,11 +127,11 @@ function witnessStep(file: string, at: string, isNew: boolean): Step {
   ];
 }
 
-/** `isPackage`: the server runs as the package's service. */
-function permissionStep(instance: string | undefined, isPackage: boolean, on = 'both machines'): Step {
+/** `isService`: the server runs as a systemd service. */
+function permissionStep(instance: string | undefined, isService: boolean, on = 'both machines'): Step {
   const tools = '  apt-get install -y iproute2 iputils-arping';
   const line = 'AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW';
-  if (!isPackage)
+  if (!isService)
     return [
       `On ${on}, install ip and arping for the floating address. On Debian:`,
       tools,

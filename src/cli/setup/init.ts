@@ -144,7 +144,12 @@ async function createPair(
     newInstance,
   );
   console.log(
-    stepsAfterInit(pair.for[server], newInstance, seedFile, startCommand(planner.first.directory)).join('\n'),
+    stepsAfterInit(
+      pair.for[server],
+      newInstance,
+      seedFile,
+      startCommand(planner.first.directory, newInstance),
+    ).join('\n'),
   );
 }
 
@@ -166,9 +171,12 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
     await checkPorts({ offset, hasTls: tls !== null, answers, isFromSeed: true }, neighbours);
     await writeNewFiles(filesFor(seed, newInstance, floating), newInstance);
     console.log(
-      stepsAfterJoin(seed, newInstance, { seedFile: file, floating }, startCommand(now.first.directory)).join(
-        '\n',
-      ),
+      stepsAfterJoin(
+        seed,
+        newInstance,
+        { seedFile: file, floating },
+        startCommand(now.first.directory, newInstance),
+      ).join('\n'),
     );
   });
 }
@@ -183,7 +191,7 @@ async function initNewMachine(
     const newInstance = now.instanceFor(profile.pair.name);
     const { files, missing } = await planNewMachine(replacement, newInstance, thisMachine);
     await writeNewFiles(files, newInstance);
-    const start = startCommand(now.first.directory);
+    const start = startCommand(now.first.directory, newInstance);
     console.log(stepsAfterReplacement(profile, newInstance, { file, missing }, start).join('\n'));
   });
 }

@@ -6,6 +6,7 @@ import { shellQuote } from '../../base/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
+import { hasUnit } from '../server-env.ts';
 import { makePrivateDirectory, platform, WindowsService } from '../../io/platform/index.ts';
 
 export const MACHINE_DIRECTORY = platform.directories(process.env).machine.witness;
@@ -40,7 +41,7 @@ export async function prepareForService(directory: string): Promise<void> {
 
 /** Returns the command that starts the witness of a directory. */
 export function witnessStartCommand(directory: string, given: string | undefined): string {
-  if (directory === MACHINE_DIRECTORY && existsSync('/usr/lib/systemd/system/lockstep-witness.service'))
+  if (directory === MACHINE_DIRECTORY && hasUnit('lockstep-witness'))
     return 'systemctl enable --now lockstep-witness';
   const service = WindowsService.of(projectDirectory);
   if (service?.hasFiles() === true) return 'net start lockstep-witness';
