@@ -47,10 +47,10 @@ async function startPair() {
   return { pair, active, passive, page, dialog: page.getByRole('dialog'), send, queued };
 }
 
-/** Also checks that nothing is wider than a phone. */
+/** Also checks that nothing is wider than a phone, and that the buttons of a dialog are in view. */
 async function look(page: Page, name: string): Promise<void> {
   for (const width of [375, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
+    await page.setViewportSize({ width, height: width === 375 ? 600 : 900 });
     const overflow = await page.evaluate(() =>
       Math.max(
         ...[document.documentElement, ...document.querySelectorAll('dialog')].map(
@@ -59,6 +59,10 @@ async function look(page: Page, name: string): Promise<void> {
       ),
     );
     expect(overflow, `${name} at ${width}`).toBe(0);
+    for (const button of await page.locator('dialog .cancel').all())
+      expect((await button.boundingBox())?.y, `${name} at ${width}`).toBeLessThan(
+        page.viewportSize().height - 50,
+      );
     await page.screenshot({ path: join(projectDirectory, `run/pictures/${name}-${width}.png`) });
   }
 }

@@ -139,20 +139,22 @@ export function Dialog({
           set={(value) => (typed.value = value)}
         />
       )}
-      <p role="status">{message}</p>
-      <div class="bar">
-        {why === null ? null : <span class="soft">{why}</span>}
-        <button type="button" class="cancel" autofocus={!isForm} onClick={canStop ? stop : finish}>
-          {canStop ? 'Stop' : stage.value === 'asks' ? 'Cancel' : 'Close'}
-        </button>
-        <button
-          type="button"
-          class={isDestructive ? 'first danger' : 'first'}
-          disabled={!isReady}
-          onClick={() => void go()}
-        >
-          {act}
-        </button>
+      <div class="foot">
+        <p role="status">{message}</p>
+        <div class="bar">
+          {why === null ? null : <span class="soft">{why}</span>}
+          <button type="button" class="cancel" autofocus={!isForm} onClick={canStop ? stop : finish}>
+            {canStop ? 'Stop' : stage.value === 'asks' ? 'Cancel' : 'Close'}
+          </button>
+          <button
+            type="button"
+            class={isDestructive ? 'first danger' : 'first'}
+            disabled={!isReady}
+            onClick={() => void go()}
+          >
+            {act}
+          </button>
+        </div>
       </div>
     </dialog>
   );

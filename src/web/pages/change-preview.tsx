@@ -26,6 +26,9 @@ export async function previewOf(request: Promise<Response>): Promise<Preview> {
   return { effects, warnings: warnings.filter((text) => !effects.includes(text)) };
 }
 
+/** On a phone, the note may appear below the part of the dialog that is in view. */
+const scrollToNote = (note: HTMLElement | null): void => note?.scrollIntoView();
+
 export function PreviewNote({ preview }: Readonly<{ preview: Preview | null }>): JSX.Element | null {
   if (preview === null) return null;
   return (
@@ -36,7 +39,7 @@ export function PreviewNote({ preview }: Readonly<{ preview: Preview | null }>):
         </p>
       ))}
       {preview.effects.length === 0 ? null : (
-        <div class="note bad" role="alert">
+        <div class="note bad" role="alert" ref={scrollToNote}>
           <b>This change affects clients or messages.</b>
           {preview.effects.map((text) => (
             <p key={text}>{asSentence(text)}</p>

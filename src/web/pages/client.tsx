@@ -216,7 +216,7 @@ function flowFacts(flow: Details['flow']): readonly Fact[] {
 
 function endText({ isDurable, endsAt, unusedSince }: Row): string {
   if (!isDurable) return 'ends with its connection';
-  if (endsAt !== null) return `ends on ${localDateText(endsAt)}, unless the client comes back`;
+  if (endsAt !== null) return `lasts until ${localDateText(endsAt)}, unless the client comes back`;
   return unusedSince === null ? 'outlives its connection' : 'kept until the client returns, never expires';
 }
 

@@ -195,7 +195,11 @@ const COLUMNS: readonly TableColumn<Shown>[] = [
     cell: ({ user }) => (user === null ? <span class="soft">anonymous</span> : <Highlighted text={user} />),
   },
   { name: 'connection', cell: (row) => <Connected row={row} /> },
-  { name: 'after a power cut', kind: 'named', cell: ({ powerCut }) => powerCut?.text },
+  {
+    name: 'after a power cut',
+    kind: 'named',
+    cell: ({ powerCut }) => powerCut?.text.replace(/ s$/, '\u00a0s'),
+  },
   ...TRAFFIC_COLUMNS.map((column, n) => ({
     ...column,
     heading: <SortButton name={column.name} order={n === 0 ? 'in' : 'out'} />,

@@ -21,7 +21,12 @@ const isFilter = (topic: string): boolean => /[+#]/.test(topic);
 
 const COLUMNS: readonly TableColumn<Topic>[] = [
   { name: 'topic', cell: (topic) => <TopicName {...topic} /> },
-  { name: 'subscribers', kind: 'named', cell: ({ subscribers }) => <Users {...subscribers} none="none" /> },
+  // Those with a wildcard are in the row of their filter.
+  {
+    name: 'subscribers',
+    kind: 'named',
+    cell: ({ subscribers }) => <Users {...subscribers} none="none by exact name" />,
+  },
   { name: 'producers', kind: 'named', cell: ({ producers }) => <Users {...producers} none="none known" /> },
   {
     name: 'busiest senders',
