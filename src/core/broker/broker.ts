@@ -431,7 +431,7 @@ export class Broker {
   }
 
   /** Those that would get a message of this address now. */
-  *recipientsOf(address: string): Iterable<Backlog> {
+  *recipientsOf(address: string): Iterable<Backlog | Queue> {
     const { sessions, queues } = this.#state.router.recipientsOf(address);
     yield* queues;
     for (const { session } of sessions) yield session;

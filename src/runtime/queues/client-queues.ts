@@ -84,6 +84,10 @@ export const localSubscriptionName = (name: SubscriptionName): string =>
   subscriptionQueueName(name) +
   (name.isGlobal || name.owner.user === null ? '' : `#${escaped(name.owner.user)}`);
 
+/** Returns the name that a program has given to such a subscription; null for the name of another group. */
+export const sharedNameIn = (local: string): string | null =>
+  local.startsWith('subscription#') ? decodeURIComponent(local.split('#')[2] ?? '') : null;
+
 /** A blank selector selects everything, as none does. */
 export const selectorOf = (text: string | null): string | null => (text?.trim() === '' ? null : text);
 

@@ -1,6 +1,12 @@
 /** The queues that operators declare, in the profile or with a command, and those that clients create. */
 export { QueueDeclarer } from './queue-declarer.ts';
-export { DROP_ACCOUNTS, dropAccountOf, subscriberOf } from './client-queues.ts';
+export {
+  DROP_ACCOUNTS,
+  dropAccountOf,
+  sharedNameIn,
+  subscriberOf,
+  type ClientQueue,
+} from './client-queues.ts';
 export { SettingsResolver } from './settings-resolver.ts';
 export { SettingsSweep } from './settings-sweep.ts';
 export { profileQueues, queuesFrom } from './stored-settings.ts';
@@ -25,7 +31,7 @@ export { DestinationManager } from './destination-manager.ts';
 export { DispatchTimer } from './dispatch-timer.ts';
 export { BacklogIndexer } from './backlog-indexer.ts';
 export { createNameReview } from './name-review.ts';
-export { temporarySizeQuota } from './temporary-quota.ts';
+export { temporaryCountMax, temporarySizeQuota } from './temporary-quota.ts';
 export { ForwardIntake } from './forward-intake.ts';
 export { createDeliveryTracker } from './delivery-tracker.ts';
 export { dropWarning, overflowOf, pauseWarning } from './drop-warnings.ts';

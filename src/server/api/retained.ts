@@ -7,9 +7,9 @@ import {
   type ApiRefusal,
   type RequestContext,
 } from '../../admin/index.ts';
-import { countText, countWithNoun, turnsOf, type SlicedWork } from '../../base/index.ts';
+import { countText, countWithNoun, JMS_PROTOCOLS, turnsOf, type SlicedWork } from '../../base/index.ts';
 import { topicMatches, type Broker } from '../../core/broker/index.ts';
-import type { MessageTally } from '../../runtime/queues/index.ts';
+import { sharedNameIn, type MessageTally } from '../../runtime/queues/index.ts';
 import { branchRefusal, filterRefusal, topicErrors } from '../../runtime/topics/index.ts';
 import { unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
@@ -34,6 +34,7 @@ const subscribersSchema = z.object({
     z.object({
       kind: z.enum(['client', 'group', 'queue', 'forward']).describe('group: a shared subscription.'),
       name: z.string(),
+      protocol: z.enum(JMS_PROTOCOLS).optional().describe('Of a client. Absent for MQTT.'),
     }),
   ).describe(`Up to ${SUBSCRIBERS_MAX} of them.`),
 });
@@ -97,12 +98,18 @@ function firstOf<T>(items: Iterable<T>, count: number): T[] {
 }
 
 function subscribersOf(broker: Broker, topic: string): z.infer<typeof subscribersSchema> {
-  const first = firstOf(broker.recipientsOf(topic), SUBSCRIBERS_MAX).map(({ kind, name }) => {
+  const first = firstOf(broker.recipientsOf(topic), SUBSCRIBERS_MAX).map((recipient) => {
+    const { kind, name } = recipient;
     if (kind === 'declared') return { kind: 'queue', name } as const;
     if (kind === 'session') return { kind: 'client', name } as const;
     // These names are forward/<name> and $share/<group>/<filter>.
     const [, own = ''] = name.split('/');
-    return { kind: kind === 'forward' ? kind : 'group', name: own } as const;
+    if (kind !== 'topic' || !('members' in recipient))
+      return { kind: kind === 'forward' ? kind : 'group', name: own } as const;
+    const [shared, [member]] = [sharedNameIn(own), recipient.members.keys()];
+    if (shared !== null) return { kind: 'group', name: shared } as const;
+    const protocol = JMS_PROTOCOLS.find((one) => one === member?.consumer?.client?.protocol) ?? 'amqp';
+    return { kind: 'client', name: member?.clientId ?? '', protocol } as const;
   });
   return { count: broker.recipientCount(topic), first };
 }

@@ -11,6 +11,7 @@ import { endpoints } from '../../../src/server/api/endpoints.ts';
 import * as v5 from '../../runtime/v5.ts';
 import { contentOf, open, publish, subscribe } from '../../support/memory/broker-harness.ts';
 import { admissionFor, ConnectionHarness, defaultOptions } from '../../support/memory/connection-harness.ts';
+import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
 const TERMS = { from: [], messagesMax: 1, sizeMax: 100, whenFull: 'refuse', failuresMax: 3 } as const;
@@ -427,4 +428,21 @@ test('an operator publishes to a dead-letter queue as a client does, but only if
   declare('DLQ.q');
   expect(await send()).toEqual({ kind: 'done', isMatched: true });
   expect(broker.queues.get('DLQ.q')?.queue.length).toBe(1);
+});
+
+test('JMS consumers of a topic are named by their client IDs, or by the name of their shared subscription', async () => {
+  const pair = await AmqpPair.start();
+  const client = await pair.connect({ containerId: 'screen' });
+  await client.receiver('topic://prices');
+  await client.receiver(
+    'topic://prices',
+    { capabilities: ['topic', 'shared'] },
+    { name: 'all/desks|volatile1' },
+  );
+  const api = new EndpointHarness({ broker: pair.server.broker });
+  const found = await api.request('POST /retained', { topic: 'prices' });
+  expect(found.subscribers.first).toEqual([
+    { kind: 'client', name: 'screen', protocol: 'amqp' },
+    { kind: 'group', name: 'all/desks' },
+  ]);
 });

@@ -14,7 +14,7 @@ import {
   NameText,
 } from '../../components/index.ts';
 import { asSentence, countText } from '../../format.ts';
-import { ItemLink, nameText } from '../../item-link.tsx';
+import { clientAddress, nameText } from '../../item-link.tsx';
 import { runCommand } from '../messages/index.ts';
 import { topicLink, type Level, type RetainedLevel } from './retained-level.ts';
 
@@ -103,14 +103,16 @@ function Topic({
 const Subscribers = ({ count, first }: Level['subscribers']): JSX.Element => (
   <>
     {count === 0 ? 'none' : null}
-    {first.map(({ kind, name }, n) => (
+    {first.map(({ kind, name, protocol }, n) => (
       <Fragment key={n}>
         {n === 0 ? '' : ', '}
         {kind === 'client' ? (
-          <ItemLink page="clients" name={name} />
+          <a href={clientAddress({ clientId: name, protocol })} onClick={() => scrollTo(0, 0)}>
+            <NameText name={name} />
+          </a>
         ) : (
           <>
-            {kind} <NameText name={name} />
+            {kind === 'group' ? 'shared subscription' : kind} <NameText name={name} />
           </>
         )}
       </Fragment>
