@@ -21,7 +21,8 @@ import { tableLines } from '../terminal/table.ts';
 import { readFromActive } from './active-server.ts';
 import { serversOf } from './servers.ts';
 
-type Flags = TargetOptions & Readonly<{ sort: TrafficSort; topic?: string; search?: string; json: boolean }>;
+type Flags = TargetOptions &
+  Readonly<{ sort: TrafficSort; topic?: string; queue?: string; search?: string; json: boolean }>;
 type Clients = ResponseOf<'GET /clients'>;
 type Users = ResponseOf<'GET /user-traffic'>;
 
@@ -35,21 +36,22 @@ export function addTopCommand(clients: Command): void {
         .default('in'),
     )
     .option('--topic <filter>', 'show only the senders to this topic or MQTT filter')
+    .addOption(new Option('--queue <name>', 'show only the senders to this queue').conflicts('topic'))
     .option('--search <text>', 'show only those with this text in their client ID, user or address')
     .option('--json', 'print JSON, with up to 100 of each', false)
     .action(showBusiest);
 }
 
 async function showBusiest(server: ServerName, flags: Flags): Promise<void> {
-  const { sort, topic = null, search = null, json } = flags;
+  const { sort, topic = null, queue = null, search = null, json } = flags;
   const found = await readFromActive(await serversOf(server, flags), async (client) => {
     const wait = { timeoutMs: LIST_MS_MAX };
     // The last release does not know this request, and the error says so.
     const users = await client.get('/user-traffic', { sort, search }, wait);
-    return { ...(await client.get('/clients', { sort, topic, search }, wait)), users };
+    return { ...(await client.get('/clients', { sort, topic, queue, search }, wait)), users };
   });
   const { isServing, clients } = found;
-  const users = topic === null ? found.users : null;
+  const users = (topic ?? queue) === null ? found.users : null;
   if (json) console.log(jsonText({ isServing, clients, users: users?.users }));
   else if (isServing) for (const line of busiestLines(found, users)) console.log(line);
   if (isServing) return;

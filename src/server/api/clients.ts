@@ -20,7 +20,13 @@ import {
   resultSchema,
   timestamp,
 } from '../../admin/index.ts';
-import { hasLossMark, LOSS_MARK, type DeclaredQueueView, type Session } from '../../core/broker/index.ts';
+import {
+  hasLossMark,
+  LOSS_MARK,
+  queueAddress,
+  type DeclaredQueueView,
+  type Session,
+} from '../../core/broker/index.ts';
 import { waitText } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { describeClient } from '../../runtime/access/index.ts';
@@ -137,6 +143,7 @@ export const clientsEndpoint = endpoint({
     sort: `\`longest\`: most queued messages first. \`away\`: longest disconnected first. \`name\`: by client ID; default with \`search\` or \`all\`. Otherwise, the oldest session comes first. These list all connected clients, and the last 10,000 that have left: ${TRAFFIC_SORTS_TEXT}`,
     topic:
       'only clients that have sent to this topic or MQTT filter. `traffic.in` then has only those messages, and `sort` is `in` by default',
+    queue: 'the same for a queue and the topics that it collects',
     all: '`yes`: include clients whose sessions end with their connections',
     slowFailover: '`yes`: only connected clients that would notice a power cut late',
   },
@@ -165,8 +172,8 @@ export const clientsEndpoint = endpoint({
     const [search, all] = [query.get('search') ?? '', query.get('all') === 'yes'];
     const slowFailover = query.get('slowFailover');
     const isSlowOnly = slowFailover === 'yes';
-    const topic = query.get('topic');
-    const usualSort = topic !== null ? 'in' : search === '' && !all && !isSlowOnly ? null : 'name';
+    const filters = filtersOf(server, query.get('topic'), query.get('queue'));
+    const usualSort = filters !== null ? 'in' : search === '' && !all && !isSlowOnly ? null : 'name';
     const sortName = query.get('sort') ?? usualSort;
     const sort = isClientSort(sortName) ? sortName : null;
     const cursor = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
@@ -186,7 +193,7 @@ export const clientsEndpoint = endpoint({
       const wait = waitOf(session);
       return {
         ...clientRowOf(server, session),
-        ...(common.isServing && { traffic: trafficOf(server, session, topic) }),
+        ...(common.isServing && { traffic: trafficOf(server, session, filters) }),
         ...(wait && { powerCut: { ...wait, text: waitText(wait) + caveat } }),
       };
     };
@@ -217,14 +224,19 @@ export const clientsEndpoint = endpoint({
       isWanted: (session) =>
         isUnused(server, session, unusedForMs) &&
         (!isSlowOnly || waitOf(session)?.isSlow === true) &&
-        (topic === null || trafficOf(server, session, topic).in.messages > 0),
-      ...{ search, sort, topic, after },
+        (filters === null || trafficOf(server, session, filters).in.messages > 0),
+      ...{ search, sort, filters, after },
       // One more than fits on a page, to find out whether there is another page.
       countMax: CLIENTS_MAX + 1,
     });
     return { ...common, ...more, ...waits, ...(await pageOf(row, found)) };
   },
 });
+
+function filtersOf({ broker }: Server, topic: string | null, queue: string | null): readonly string[] | null {
+  if (queue !== null) return [queueAddress(queue), ...(broker.queues.get(queue)?.settings.filters ?? [])];
+  return topic === null ? null : [topic];
+}
 
 /** Without `protocol`, an MQTT client comes before an AMQP client with the same ID. */
 function findClient(

@@ -42,7 +42,7 @@ export type ClientSearch = Readonly<{
   search: string;
   sort: ClientSort;
   /** See `trafficOf`. */
-  topic: string | null;
+  filters: readonly string[] | null;
   /** The cursor of a client. Only clients after it are returned. */
   after: string | null;
   countMax: number;
@@ -64,7 +64,7 @@ export const searchClients = (deps: SearchDeps, search: ClientSearch): Promise<F
 
 function* searching(
   { connections, clock }: SearchDeps,
-  { sessions, isWanted, search, sort, topic, after, countMax }: ClientSearch,
+  { sessions, isWanted, search, sort, filters, after, countMax }: ClientSearch,
 ): SlicedWork<FoundClients> {
   const needle = search.toLowerCase();
   const last = after === null ? null : parseCursor(after);
@@ -78,7 +78,7 @@ function* searching(
   // A cursor has a whole number.
   const rankOf = isTrafficSort(sort)
     ? (session: ListedClient) =>
-        -Math.round(100 * trafficValue(trafficOf({ connections }, session, topic), sort))
+        -Math.round(100 * trafficValue(trafficOf({ connections }, session, filters), sort))
     : RANKS[sort];
   // The busiest client may be the last one. Only connected clients and 10,000 others have traffic.
   const slicesMax = isTrafficSort(sort) ? Infinity : SLICES_MAX;

@@ -52,19 +52,20 @@ export const countersOf = (
   { clientId, amqp }: Pick<ListedClient, 'clientId' | 'amqp'>,
 ): ClientTraffic | null => connections.trafficTable.of(amqp === undefined ? 'mqtt' : 'jms', clientId);
 
-/** With `filter`, `in` has only the messages whose topics match it. */
+/** With `filters`, `in` has only the messages whose topics match one of them. */
 export function trafficOf(
   server: Pick<ListingDeps, 'connections'>,
   client: ListedClient,
-  filter: string | null = null,
+  filters: readonly string[] | null = null,
 ): Traffic {
   const [counters, now] = [countersOf(server, client), server.connections.now()];
   if (counters === null) return { in: NO_FLOW, out: NO_FLOW };
   const traffic = readTraffic(counters, now);
-  if (filter === null) return traffic;
+  if (filters === null) return traffic;
   let sum = NO_FLOW;
   for (const sent of counters.addresses.all())
-    if (topicMatches(filter, sent.address)) sum = addFlows(sum, sent.meter.read(now));
+    if (filters.some((filter) => topicMatches(filter, sent.address)))
+      sum = addFlows(sum, sent.meter.read(now));
   return { in: sum, out: traffic.out };
 }
 

@@ -7,7 +7,11 @@ import {
   AddressSlots,
   SentAddresses,
 } from '../../../src/runtime/connections/traffic/sent-addresses.ts';
-import { LEFT_CLIENTS_MAX, TrafficTable } from '../../../src/runtime/connections/traffic/traffic-table.ts';
+import {
+  LEFT_ADDRESSES_MAX,
+  LEFT_CLIENTS_MAX,
+  TrafficTable,
+} from '../../../src/runtime/connections/traffic/traffic-table.ts';
 import {
   connectPacket,
   ConnectionHarness,
@@ -15,6 +19,9 @@ import {
   publishPacket,
   subscribePacket,
 } from '../../support/memory/connection-harness.ts';
+import { queuesFrom } from '../../../src/runtime/queues/index.ts';
+import { clientsEndpoint } from '../../../src/server/api/clients.ts';
+import { TERMS } from './queue-operator.ts';
 import { EndpointHarness } from './endpoint-harness.ts';
 
 async function site() {
@@ -78,6 +85,25 @@ test('clients and users are sorted by each rate and count, and a topic names its
   await expect(api.request('GET /user-traffic', { sort: 'name' })).rejects.toThrow('valid query');
 });
 
+test('a queue is named plainly, and has the senders to its topics too', async () => {
+  const { server, connect, order } = await site();
+  for (const queue of queuesFrom({ orders: { ...TERMS, from: ['shop/#'] } }))
+    server.proposals.propose({ type: 'declareQueue', ...queue }, null);
+  connect('direct', null).publish('$queue/orders', 2);
+  connect('shop', null).publish('shop/1', 1);
+  connect('other', null).publish('orders', 3);
+  expect(await order({ queue: 'orders' })).toEqual(['direct', 'shop']);
+});
+
+test('the role look sees the topics of a client, and nothing of its messages', async () => {
+  const { api, connect } = await site();
+  connect('pump', null).publish('plant/a', 1, 'confidential');
+  const principal = { name: 'eva', role: clientsEndpoint.role };
+  const found = await api.request('GET /clients', { clientId: 'pump', all: 'yes' }, { principal });
+  expect([principal.role, found.details?.sentTo?.[0]?.topic]).toEqual(['look', 'plant/a']);
+  expect(JSON.stringify(found)).not.toContain('confidential');
+});
+
 test('a client that connects for each message is found, even while it is not connected', async () => {
   const { server, api, connect } = await site();
   connect('steady', null).publish('t', 2);
@@ -134,4 +160,24 @@ test('a new topic for each message takes a fixed amount of memory, and hides nei
   expect([...spray.all()]).toHaveLength(ADDRESS_SLOTS - 1);
   expect([...busy.all()].map((sent) => sent.meter.read(100_000).messages)).toEqual([2_799]);
   expect([...producer.all()]).toHaveLength(1);
+});
+
+test('clients that have left keep a fixed number of queues together, and all keep their totals', () => {
+  const table = new TrafficTable();
+  const visit = (clientId: string): void => {
+    const client = table.connected('jms', clientId, null);
+    for (let queue = 0; queue < 32; queue += 1) {
+      client.received(1, 0);
+      client.admitted(`$queue/${queue}`, true, 0);
+    }
+    table.disconnected(client, 0);
+  };
+  const kept = (): number[] => Array.from(table.clients(), ({ addresses }) => [...addresses.all()].length);
+  for (let n = 0; n < 1_000; n += 1) for (const clientId of ['script', `c${n}`]) visit(clientId);
+  expect(kept().reduce((sum, count) => sum + count)).toBe(LEFT_ADDRESSES_MAX - (LEFT_ADDRESSES_MAX % 32));
+  expect([kept()[0], kept()[1], kept().at(-1), table.of('jms', 'c0')?.in?.read(0).messages]).toEqual([
+    32, 0, 32, 32,
+  ]);
+  visit('c0');
+  expect(kept()[1]).toBe(32);
 });

@@ -1,5 +1,6 @@
 /** Counts the messages of one client, and with them those of its user. */
 import { NO_FLOW, type Traffic } from '../../../base/index.ts';
+import { ClientHabits } from './client-habits.ts';
 import { FlowMeter } from './flow-meter.ts';
 import { SentAddresses, type AddressSlots } from './sent-addresses.ts';
 
@@ -35,6 +36,7 @@ export class ClientTraffic implements Meters {
   out: FlowMeter | null = null;
   /** Open connections. They may share a client ID, except in MQTT. */
   connections = 0;
+  habits = new ClientHabits();
   #lastBytes = 0;
 
   constructor(layer: Layer, clientId: string, user: UserTraffic, slots: AddressSlots) {
@@ -47,6 +49,7 @@ export class ClientTraffic implements Meters {
   /** The server has received a message from this client, and may still refuse it. */
   received(bytes: number, now: number): void {
     this.#lastBytes = bytes;
+    if (bytes > this.habits.messageBytes) this.habits.messageBytes = bytes;
     (this.in ??= new FlowMeter(now)).add(bytes, now);
     (this.user.in ??= new FlowMeter(now)).add(bytes, now);
   }

@@ -66,18 +66,24 @@ export class SentAddresses {
     this.#last = sent;
   }
 
+  /** Number of its addresses that have no slot. */
+  get withoutSlots(): number {
+    return this.#forQueues;
+  }
+
   all(): Iterable<SentAddress> {
     return this.#all?.values() ?? (this.#last === null ? [] : [this.#last]);
   }
 
   forget(sent: SentAddress): void {
-    this.#all?.delete(sent.address);
+    if (this.#all?.get(sent.address) === sent) this.#all.delete(sent.address);
     if (this.#last === sent) this.#last = null;
   }
 
   /** Call this when the client is forgotten, because its slots would keep the other addresses in memory. */
   clear(): void {
     this.#all = this.#last = null;
+    this.#forQueues = 0;
   }
 
   #find(address: string, isForQueue: boolean, now: number): SentAddress | null {

@@ -2,11 +2,14 @@
  * The traffic of each client and user since this server became active. It is only in memory. A client keeps its counts
  * when it reconnects, so that one which connects for each message is found too.
  */
+import { ClientHabits } from './client-habits.ts';
 import { ClientTraffic, newUserTraffic, type Layer, type UserTraffic } from './client-traffic.ts';
 import { AddressSlots } from './sent-addresses.ts';
 
 /** Of the clients that have left, the table keeps the last ones. A user is forgotten with its last client. */
 export const LEFT_CLIENTS_MAX = 10_000;
+/** Above so many addresses without a slot, the clients that have left first lose theirs, and keep only their totals. */
+export const LEFT_ADDRESSES_MAX = 10_000;
 /** Clients with longer IDs are forgotten when they leave, because an ID may have 64 KiB. */
 const ID_LENGTH_MAX = 1_000;
 
@@ -17,6 +20,9 @@ export class TrafficTable {
   readonly #users = new Map<string | null, UserTraffic>();
   /** With the pair time (ms) at which they left, the first one first. */
   readonly #left = new Map<ClientTraffic, number>();
+  /** Those of them with such addresses, in the same order, each with their number. */
+  readonly #leftSenders = new Map<ClientTraffic, number>();
+  #leftAddresses = 0;
   #slots = new AddressSlots();
 
   /** Returns null if the client has not been connected lately. */
@@ -50,6 +56,7 @@ export class TrafficTable {
       this.#clients[layer].set(clientId, client);
     }
     this.#left.delete(client);
+    this.#uncount(client);
     client.connections += 1;
     client.user.connections += 1;
     return client;
@@ -61,7 +68,9 @@ export class TrafficTable {
     if ((client.connections -= 1) > 0) return;
     if ((client.in ?? client.out) === null || client.clientId.length > ID_LENGTH_MAX)
       return this.#forget(client);
+    client.habits = new ClientHabits();
     this.#left.set(client, now);
+    this.#limitAddresses(client);
     if (this.#left.size <= LEFT_CLIENTS_MAX) return;
     const [first = client] = this.#left.keys();
     this.#forget(first);
@@ -69,13 +78,33 @@ export class TrafficTable {
 
   /** Call this after all connections were closed. */
   clear(): void {
-    for (const map of [this.#clients.mqtt, this.#clients.jms, this.#users, this.#left]) map.clear();
+    for (const map of [this.#clients.mqtt, this.#clients.jms, this.#users, this.#left, this.#leftSenders])
+      map.clear();
+    this.#leftAddresses = 0;
     this.#slots = new AddressSlots();
+  }
+
+  #limitAddresses(left: ClientTraffic): void {
+    const count = left.addresses.withoutSlots;
+    if (count === 0) return;
+    this.#leftSenders.set(left, count);
+    this.#leftAddresses += count;
+    for (const client of this.#leftSenders.keys()) {
+      if (this.#leftAddresses <= LEFT_ADDRESSES_MAX) return;
+      this.#uncount(client);
+      client.addresses.clear();
+    }
+  }
+
+  #uncount(client: ClientTraffic): void {
+    this.#leftAddresses -= this.#leftSenders.get(client) ?? 0;
+    this.#leftSenders.delete(client);
   }
 
   #forget(client: ClientTraffic): void {
     const { layer, clientId, user } = client;
     this.#left.delete(client);
+    this.#uncount(client);
     client.addresses.clear();
     if (this.of(layer, clientId) === client) this.#clients[layer].delete(clientId);
     if ((user.clients -= 1) === 0) this.#users.delete(user.name);
