@@ -116,8 +116,11 @@ async function returnDeadLetters(typed: string, numbers: number[], flags: Choice
   reportMissingNumbers(report.missing, browseCommand(name));
   await reportHolders(report, deadLetterQueueOf(name), flags);
   if (!report.isFull) return;
+  const full = report.fullQueues?.map((one) => quoteClientId(one)).join(', ');
   console.error(
-    `${isNamed ? 'One of them' : 'The queue'} is full, so the other dead letters stay. Run this command again later.`,
+    full === undefined
+      ? `${isNamed ? 'One of them' : 'The queue'} is full, so the other dead letters stay. Run this command again later.`
+      : `The dead letters of these queues stay, because they are full: ${full}. Run this command again later.`,
   );
   process.exitCode = exitCode('refused');
 }

@@ -21,6 +21,7 @@ export function moveAction(
   if (isOwn !== undefined || !deadLetterQueues.isShared(to)) return null;
   return {
     type: 'return',
+    isForSeveral: true,
     mayEnter: (queue) =>
       broker.queues.get(queue) !== null && (operator === null || mayUse(operator, ['manage', queue])),
   };

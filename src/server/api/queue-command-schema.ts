@@ -27,6 +27,11 @@ export const heldShape = {
     .describe(
       "Number of messages that stay in a dead-letter queue, because they have failed in no queue, in another one, or in one that is gone or not the operator's.",
     ),
+  fullQueues: listOf(z.string())
+    .optional()
+    .describe(
+      'Up to 10 queues whose messages stay in a shared dead-letter queue, because they have no space.',
+    ),
 };
 
 export const taskIdSchema = z

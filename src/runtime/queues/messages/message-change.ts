@@ -23,8 +23,8 @@ export type ChangeAction = Readonly<
   | SetAside
 >;
 
-/** Moves each dead letter to the queue in which it has failed, if `mayEnter` allows that queue. */
-type Return = Readonly<{ type: 'return'; mayEnter: (queue: string) => boolean }>;
+/** Moves each dead letter to the queue in which it has failed, if `mayEnter` allows that queue. `isForSeveral`: it continues after one of them is full. */
+type Return = Readonly<{ type: 'return'; mayEnter: (queue: string) => boolean; isForSeveral?: true }>;
 
 /** Makes dead letters of the messages, also in the backlog of a forward. */
 type SetAside = Readonly<{
@@ -41,6 +41,7 @@ type SetAside = Readonly<{
 type Chosen = Readonly<{ number: number; entry: Readonly<{ to: string; content: MessageContent }> | null }>;
 
 const HELD_NUMBERS_MAX = 100;
+const FULL_QUEUES_MAX = 10;
 
 export class MessageChange {
   readonly search: MessageSearch;
@@ -57,6 +58,8 @@ export class MessageChange {
   /** The work is done for all lower numbers. */
   next: number;
   #isPastEnd = false;
+  /** The queues that a return has left out from this number on, so that their messages keep their order. */
+  readonly #skipped = new Map<string, Readonly<{ obstacle: Obstacle; from: number }>>();
   readonly #host: TaskHost;
   readonly #action: ChangeAction;
   readonly #tally: MessageTally | undefined;
@@ -79,9 +82,19 @@ export class MessageChange {
   }
 
   /** The messages that stay. */
-  get heldReport(): Readonly<{ held?: number; heldNumbers?: readonly number[]; unreturned?: number }> {
+  get heldReport(): Readonly<{
+    held?: number;
+    heldNumbers?: readonly number[];
+    unreturned?: number;
+    fullQueues?: readonly string[];
+  }> {
     const { held, heldNumbers, unreturned } = this;
-    return { ...(held > 0 && { held, heldNumbers }), ...(unreturned > 0 && { unreturned }) };
+    const fullQueues = [...this.#skipped.keys()].slice(0, FULL_QUEUES_MAX);
+    return {
+      ...(held > 0 && { held, heldNumbers }),
+      ...(unreturned > 0 && { unreturned }),
+      ...(fullQueues.length > 0 && { fullQueues }),
+    };
   }
 
   /** Commits at most one batch. Wait for it before the next call. */
@@ -101,6 +114,9 @@ export class MessageChange {
     }
     this.next = next;
     this.messages += taken.length;
+    const [first] = this.#skipped;
+    if (first !== undefined && search.isDone)
+      [this.target, { obstacle: this.obstacle, from: this.next }] = first;
     if (this.#action.type !== 'delete' || taken.length === 0 || !host.isActive()) return;
     host.drops.countPurged(search.name, taken.length);
     // Both servers have the new total before the operator has the result.
@@ -121,6 +137,7 @@ export class MessageChange {
         this.unreturned += 1;
         return true;
       }
+      if (entry !== null && this.#skipped.has(entry.to)) return true;
       const content = entry?.content ?? null;
       const steps = stepsToRead(number, batch.at(-1)?.number);
       const copied = action.type === 'setAside' ? queued.message.bytes : 0;
@@ -158,6 +175,7 @@ export class MessageChange {
         continue;
       }
       this.target = entry?.to ?? '';
+      if (this.#skipped.has(this.target)) continue;
       const target = entry && (targets.get(entry.to) ?? new BatchTarget(broker, entry.to));
       if (target !== null) targets.set(this.target, target);
       this.obstacle =
@@ -165,6 +183,11 @@ export class MessageChange {
           ? 'diskFull'
           : ((entry && target?.obstacleFor(entry.content)) ?? null);
       if (fits?.(queuedBytes(queued)) === false) this.obstacle = 'full';
+      if (this.obstacle !== null && 'isForSeveral' in action) {
+        this.#skipped.set(this.target, { obstacle: this.obstacle, from: number });
+        this.obstacle = null;
+        continue;
+      }
       if (this.obstacle !== null) {
         stoppedAt = number;
         break;

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ApiRefusal } from '../../../admin/index.ts';
 import { countWithNoun } from '../../../base/index.ts';
+import { nameText } from '../../item-link.tsx';
 
 type Done = Readonly<{ kind: 'done' }>;
 
@@ -40,19 +41,26 @@ export function movedText(
   {
     messages,
     isFull,
+    fullQueues,
     held = 0,
     heldNumbers = [],
     unreturned = 0,
   }: Readonly<{
     messages: number;
     isFull?: boolean | undefined;
+    fullQueues?: readonly string[] | undefined;
     held?: number | undefined;
     unreturned?: number | undefined;
     heldNumbers?: readonly number[] | undefined;
   }>,
   how: string,
 ): string {
-  const rest = isFull === true ? ' There is no space for more, so the others stay where they are.' : '';
+  const rest =
+    fullQueues !== undefined
+      ? ` Those of these queues stay, because they are full: ${fullQueues.map((name) => nameText(name)).join(', ')}.`
+      : isFull === true
+        ? ' There is no space for more, so the others stay where they are.'
+        : '';
   const numbers = `${heldNumbers.slice(0, HELD_SHOWN_MAX).join(', ')}${held > HELD_SHOWN_MAX ? ' …' : ''}`;
   const kept =
     held === 0
