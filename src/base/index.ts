@@ -180,3 +180,4 @@ export {
 } from './traffic.ts';
 export { PAUSE_KINDS, type PauseKind } from './pause-kinds.ts';
 export { OPERATOR_PASSWORD_LENGTH_MIN, operatorPasswordIssue } from './operator-password.ts';
+export { noPreviewInLastRelease, noPreviewText } from './no-preview.ts';

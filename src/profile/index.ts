@@ -5,6 +5,7 @@
  */
 export { serviceStopMsMax } from '../features/services/options.ts';
 export { hostsMayOverlap, SHIPPED_SECRET } from './cross-key-rules.ts';
+export { effectOfKey } from './key-effects.ts';
 export { isLivePath, isSection } from './key-tree.ts';
 export { enabledListeners } from '../io/net/options.ts';
 export { resourceConflicts } from './conflicts.ts';

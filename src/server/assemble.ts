@@ -7,6 +7,7 @@ import { frequentRepairsText } from '../core/verdict/index.ts';
 import { isStartedAgain } from '../io/arbitration/index.ts';
 import { openEventFile, PairLogFile } from '../io/events/index.ts';
 import { enabledListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
+import { memoryLimit } from '../io/system/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import {
   isLoopbackHost,
@@ -59,6 +60,7 @@ import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
 import { fileWatcher, openSettings } from './settings/open-settings.ts';
+import { MemoryPlan } from './memory-plan.ts';
 import { previewSettings } from './preview/index.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
 import { historyFileIn } from './settings/settings-history.ts';
@@ -378,7 +380,21 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     ...common,
     file: profileFile,
     preview: (before, next) =>
-      previewSettings(opened, { clock, isCurrent: opened.replication.formats.isCurrent }, before, next),
+      previewSettings(
+        {
+          ...{ broker, connections, directory, clock },
+          ...{
+            access: opened.access,
+            amqp: opened.amqp,
+            resolver: opened.resolver,
+            destinations: opened.destinations,
+          },
+          isCurrent: opened.replication.formats.isCurrent,
+          certificates: deps.clients.certificatesByListener,
+          connectionsMaxOf: (one) => new MemoryPlan(memoryLimit(one.memory.sizeMax)).mqtt(one).connectionsMax,
+        },
+        { running: running.current, before, next },
+      ),
     historyFile: historyFileIn(profile.store.path),
     onPending: deps.onPending,
     // A tunnel to another machine starts at a loopback address too.

@@ -5,12 +5,17 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { otherServer, SERVERS, type ServerName } from '../../src/base/index.ts';
+import { button, link } from '../support/browser/locators.ts';
+import { closeBrowser, signedIn } from '../support/browser/pages.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
 import { LAST_RELEASE, releasedProgram } from '../support/processes/releases.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { shippedProfile } from '../support/shipped-profiles.ts';
 import { HttpReceiver } from './forwarding/http-receiver.ts';
+
+afterAll(closeBrowser);
 
 const PATTERNS = 'queueSettings: { "a.*": { failuresMax: 3 } }\n';
 const CHANGED_KEYS =
@@ -140,4 +145,56 @@ test('the key that holds the upgrade stays on its server, and retired names get 
   await apply('secondary', hold, '');
   for (const name of SERVERS) await pair.server(name).line(/compatibilityLevel is obsolete/);
   expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*affects you)[^]*obsolete/);
+});
+
+test('a change has a preview while this release is active, and otherwise says why it has none', async ({
+  skip,
+}) => {
+  const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+  const { pair, run, apply } = await mixedPair(main, 'primary', 'mqtt: { qosMax: 2 }\n');
+  const [last, current] = [pair.hosts.primary, pair.hosts.secondary];
+  const NONE = /no preview .*, because the (active server|primary) still runs 0.8.0/;
+  for (const active of ['primary', 'secondary'] as const) {
+    if ((await pair.waitUntilProtected()).active !== active) await run('switchover', otherServer(active));
+    await pair.waitUntilProtected();
+    const client = connect(pair, { clientId: 'pump' });
+    await connected(client);
+    await client.publishAsync('plant/a', 'x', { qos: 2 });
+    const preview = active === 'primary' ? NONE : /1 connected client will .*: "pump"/;
+    expect(await apply('secondary', 'qosMax: 2', 'qosMax: 1')).toMatch(preview);
+    await apply('secondary', 'qosMax: 1', 'qosMax: 2');
+    const set = async (on: ServerName, key: string, value: string) => {
+      const hashOf = async (name: ServerName) => (await pair.client(name).get('/profile')).hash;
+      const hashes = { primary: await hashOf('primary'), secondary: await hashOf('secondary') };
+      return pair.client(on).post('/profile', { changes: [{ on, key, value }], hashes, isTrial: true });
+    };
+    expect(await set('secondary', 'mqtt.qosMax', '1')).toMatchObject({
+      warnings: [expect.stringMatching(preview)],
+    });
+    expect(await set('secondary', 'mqtt.connectionRushTime', '1')).toMatchObject({ warnings: [] });
+    // The command of the last release prints what the active server has found.
+    const ofLast = await apply('primary', 'qosMax: 2', 'qosMax: 1');
+    expect(ofLast.includes('"pump"')).toBe(active === 'secondary');
+    pair.hosts.primary = { ...last, main: current.main };
+    expect(await apply('primary', 'qosMax: 1', 'qosMax: 2')).toMatch(NONE);
+    for (const on of SERVERS) {
+      const rule = ['allow', '*', 'both', 'news/#'];
+      const added = await run('rule add --on', on, ...rule);
+      expect(added).toMatch(preview);
+      expect(added).toContain('only rule');
+      await run('rule remove --on', on, ...rule, '--open');
+    }
+    pair.hosts.primary = last;
+    const page = await signedIn(pair, 'secondary');
+    const dialog = page.getByRole('dialog');
+    await link(page, 'Access').click();
+    await page.getByRole('button', { name: 'Add a rule' }).click();
+    await dialog.getByLabel('User, or * for everybody').fill('ovens');
+    await dialog.getByLabel('Topic filter').fill('line/#');
+    await page.keyboard.press('Enter');
+    await dialog.getByText(preview).waitFor();
+    await button(dialog, 'Add the rule anyway').waitFor();
+    await page.close();
+    await client.endAsync();
+  }
 });

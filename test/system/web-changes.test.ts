@@ -161,7 +161,7 @@ test('access: a rule says first whom it cuts off, in the console and the termina
   expect(await dialog.getByLabel('Name').inputValue()).toBe('');
   await page.keyboard.press('Escape');
   await page.getByRole('row', { name: 'kilns' }).getByRole('button', { name: 'Remove' }).click();
-  await dialog.getByText('it is not known whom this change cuts off').waitFor();
+  await dialog.getByText('there is no preview of whom this change cuts off').waitFor();
   await dialog.getByLabel('Type kilns').fill('kilns');
   await dialog.getByRole('button', { name: 'Remove kilns' }).click();
   await closed();

@@ -12,7 +12,14 @@ import {
   type ApiRefusal,
   type UserRemovalResult,
 } from '../../admin/index.ts';
-import { errorText, visibleText, typedTextIssue, type ServerName } from '../../base/index.ts';
+import {
+  errorText,
+  noPreviewInLastRelease,
+  noPreviewText,
+  visibleText,
+  typedTextIssue,
+  type ServerName,
+} from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CLOSING_RULE, ruleArguments } from '../../core/access/index.ts';
 import { platform } from '../../io/platform/index.ts';
@@ -35,21 +42,17 @@ export async function confirmAccessChanges(
   options: TargetOptions & Readonly<{ open?: true; yes?: boolean }>,
   changes: readonly PlannedChange[],
 ): Promise<void> {
-  const failed = (why: string) =>
-    ({
-      kind: 'done',
-      effects: [],
-      warnings: [`it is not known whom this change cuts off: ${why} [LS_PREVIEW_FAILED]`],
-    }) as const;
+  const failed = (warning: string) => ({ kind: 'done', effects: [], warnings: [warning] }) as const;
   if (Buffer.byteLength(JSON.stringify({ changes })) > PREVIEW_BYTES_MAX)
-    return confirmEffects(failed('it is too large for a preview'), options);
+    return confirmEffects(failed(noPreviewText('it is too large')), options);
   const query = { open: options.open ? 'yes' : null };
   const preview = await sendToActive(await serversOf(server, options), (client) =>
     client.post('/access-preview', { changes }, { query, timeoutMs: PREVIEW_MS_MAX }),
   ).catch((error: unknown) => {
+    if (error instanceof AdminError && error.code === 'LS_ADMIN_OLD') return failed(noPreviewInLastRelease());
     // The change itself reports a server that can't be reached, or that refuses this operator.
     if (error instanceof AdminError && error.code !== 'LS_ADMIN_FAULT') return null;
-    return failed(errorText(error));
+    return failed(noPreviewText(`the preview failed (${errorText(error)})`));
   });
   if (preview?.kind === 'done') await confirmEffects(preview, options);
 }

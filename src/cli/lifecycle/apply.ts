@@ -1,7 +1,7 @@
 /** Applies the edits of a server's profile to the running pair, and offers the restarts that they need. */
 import { Option, type Command } from 'commander';
-import { countWithNoun, type ServerName } from '../../base/index.ts';
-import type { Profile } from '../../profile/index.ts';
+import { noPreviewInLastRelease, countWithNoun, type ServerName } from '../../base/index.ts';
+import { effectOfKey, type Profile } from '../../profile/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
 import { serverCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
@@ -56,7 +56,10 @@ export function addApplyCommand(program: Command): void {
         console.log(
           `This applies the profile on the ${server}'s machine${profile ? ', not the copy here' : ''}. To change a setting from here, use lockstep profiles set.`,
         );
-      printLines([...planLines(plan, profile), ...warningLines(plan.warnings)]);
+      printLines([
+        ...planLines(plan, profile),
+        ...warningLines([...plan.warnings, ...unpreviewedBy(server, plan, plan.changes)]),
+      ]);
       if (options.dryRun) return;
       const restarts = await confirm(plan, options);
       if (plan.changes.length > 0) {
@@ -77,6 +80,16 @@ export function addApplyCommand(program: Command): void {
       if (plan.restart.length > 0) await restartAll(server, plan.restart, { ...options, restart: restarts });
     });
 }
+
+/** Returns a warning if the report is that of a server of the last release, and the changes need a preview. */
+export const unpreviewedBy = (
+  server: ServerName,
+  report: object | null,
+  changes: readonly Readonly<{ key: string }>[],
+): string[] =>
+  report !== null && !('effects' in report) && changes.some(({ key }) => effectOfKey(key.split('.')) !== null)
+    ? [noPreviewInLastRelease(`the ${server}`)]
+    : [];
 
 /** A server of the last release reports no outcomes. */
 export const outcomeLines = ({ outcomes = [] }: Partial<Pick<Report, 'outcomes'>>): string[] =>

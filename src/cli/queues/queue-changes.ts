@@ -10,7 +10,7 @@ import {
 } from '../../base/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { exitCode } from '../exit-codes.ts';
-import { runTask } from '../messages/message-task.ts';
+import { atLeast, reportStop, runTask } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import {
@@ -130,25 +130,24 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
   const row = rowIn(page, name);
   if (row === null) return;
   const noun = deadLetters ? 'dead letter' : 'message';
-  const count = countText(deadLetters ? row.deadLetters : row.messages);
-  const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${count} now.`;
+  const { deadLetterQueue = name } = row;
+  const isShared = deadLetters && deadLetterQueue !== name;
+  const countLetters = async (): Promise<number | undefined> =>
+    (await runTask(await serversOf(flags.on, flags), { type: 'count', name: deadLetterQueueOf(name) }))
+      ?.messages;
+  const count = isShared ? await countLetters() : deadLetters ? row.deadLetters : row.messages;
+  if (count === undefined) return;
+  const question = `This deletes all ${noun}s of the queue ${quoteClientId(name)}. It has ${countText(count)} now.`;
   await confirm(flags, question, 'deleting them');
   const report = await sendCommand(flags, { type: 'purge', name, deadLetters });
   if (report === null) return;
-  console.log(`purged ${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
-  const { deadLetterQueue = name } = row;
-  if (deadLetters && deadLetterQueue !== name) await reportSharedDeadLetters(name, deadLetterQueue, flags);
-}
-
-/** A purge leaves the dead letters that are in a queue with those of others. */
-async function reportSharedDeadLetters(name: string, shared: string, flags: QueueFlags): Promise<void> {
-  const left = await runTask(await serversOf(flags.on, flags), {
-    type: 'count',
-    name: deadLetterQueueOf(name),
-  });
-  if (left === null || (left.messages === 0 && left.stopped === undefined)) return;
+  console.log(`purged ${atLeast(report)}${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
+  reportStop(report);
+  // Those from before the queue had another dead-letter queue come first.
+  const left = isShared ? ((await countLetters()) ?? 0) : 0;
+  if (left === 0) return;
   console.error(
-    `Its dead letters in ${quoteClientId(shared)} stay. To delete those, run \`lockstep queue remove ${quoteClientId(name)} --dead-letters --all\`.`,
+    `It has ${countWithNoun(left, 'more dead letter')} in ${quoteClientId(deadLetterQueue)}. To delete those, run this command again.`,
   );
   process.exitCode = exitCode('refused');
 }

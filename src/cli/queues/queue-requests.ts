@@ -50,7 +50,8 @@ export async function sendCommand(
 ): Promise<(Done & Pick<Progress, 'stopped'>) | null> {
   const request = (client: ServerClient) => client.post('/declared-queues', body, { query: AS_TASK });
   return runCommand<Done>(await serversOf(flags.on, flags), request, {
-    isAtomic: body.type !== 'return',
+    // Dead letters among those of other queues are deleted in batches.
+    isAtomic: body.type !== 'return' && !(body.type === 'purge' && body.deadLetters === true),
   });
 }
 

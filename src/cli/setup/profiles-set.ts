@@ -2,13 +2,13 @@
 import type { Command } from 'commander';
 import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
 import { otherServer, type ServerName } from '../../base/index.ts';
-import { homeDirectory, optionAt } from '../../profile/index.ts';
+import { effectOfKey, homeDirectory, optionAt } from '../../profile/index.ts';
 import { serversOf } from '../access/servers.ts';
 import { refuseCopy } from '../copied-profile.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
-import { outcomeLines } from '../lifecycle/apply.ts';
+import { outcomeLines, unpreviewedBy } from '../lifecycle/apply.ts';
 import { confirmEffects, warningLines, YES_TO_EFFECTS } from '../terminal/confirm.ts';
 import {
   requestFor,
@@ -110,7 +110,8 @@ async function saveThroughServer(
   const client = mine === undefined ? peer : own;
   // If the trial fails, the change itself reports why.
   const trial = await client.post('/profile', { changes, hashes, isTrial: true }).catch(() => null);
-  if (trial?.kind === 'done' && 'effects' in trial) await confirm(trial);
+  const unknown = unpreviewedBy(mine === undefined ? otherServer(on) : on, trial, changes);
+  if (trial?.kind === 'done') await confirm('effects' in trial ? trial : { warnings: unknown, effects: [] });
   return client.post('/profile', { changes, hashes });
 }
 
@@ -124,10 +125,6 @@ async function hashOf(client: ServerClient): Promise<string | undefined> {
   }
 }
 
-/** The keys whose effects on stored messages the active server would preview. */
-const REMOVES_MESSAGES =
-  /^(mqtt\.(sessionExpiryMax|queue)|(queues|queueSettings|durableSubscriptions|forwards)\b.*\.(messagesMax|sizeMax|ageMax|deleteAfter|whenFull|full)$)/;
-
 async function saveLocally(options: TargetOptions, changes: Changes): Promise<Saved> {
   const { ProfileThread, editStoppedPair } = await import('../../server/index.ts');
   dropPrivileges(homeDirectory(process.env), null);
@@ -138,7 +135,7 @@ async function saveLocally(options: TargetOptions, changes: Changes): Promise<Sa
     secondary: new ProfileThread(requestFor('secondary', options, 'run')),
   };
   const saved = await editStoppedPair(files, changes);
-  const keys = changes.map(({ key }) => key).filter((key) => REMOVES_MESSAGES.test(key));
+  const keys = changes.map(({ key }) => key).filter((key) => effectOfKey(key.split('.')) === 'stored');
   if (saved.kind !== 'done' || keys.length === 0) return saved;
   const unknown = `no server is running, so it is not known which messages ${keys.join(', ')} will remove after the start [LS_PREVIEW_FAILED]`;
   return { ...saved, warnings: [...warningsOf(saved), unknown] };

@@ -14,7 +14,7 @@ export {
   parseLoginName,
   type LoginName,
 } from './directory-names.ts';
-export { isOverlap, levelsOf } from './filters.ts';
+export { isCovered, isOverlap, levelsOf } from './filters.ts';
 export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { withoutShare, type AclChecker } from './acl-checker.ts';
 export {

@@ -154,3 +154,4 @@ export { CLIENT_DROP_RULES, DROP_CHOICES, QUEUE_DROP_RULES, type DropRule } from
 export { MESSAGE_MEMORY_BYTES } from './checkpoint/checkpoint-tracker.ts';
 export type { DeliveryMemory } from './queues/consumer-capacity.ts';
 export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } from './refusal.ts';
+export { DeadLetterQueues } from './dead-letter-queues.ts';

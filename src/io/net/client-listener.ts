@@ -335,6 +335,7 @@ export class ClientListener implements Listener {
     this.#tls.accept(pending.socket, {
       accepted: (secured, certificateName) => {
         pending.certificateName = certificateName;
+        pending.secured = secured;
         accepted(secured);
       },
       proxied: () => pending.fail(this.#unexpectedProxy),
@@ -356,7 +357,8 @@ export class ClientListener implements Listener {
     const error = (why: string) =>
       ({ code: 'LS_WEBSOCKET', text: handshakeErrors.LS_WEBSOCKET(this.#key, why, this.protocol) }) as const;
     this.#webSockets.accept(carrier, {
-      accepted: (isForwarded) => {
+      accepted: (isForwarded, path) => {
+        pending.path = path;
         pending.isRemote ||= isForwarded;
         const violated = (why: string): void => this.#warn(remote, error(why));
         this.#startStream(

@@ -8,6 +8,7 @@ export { AcceptLimits } from './accept-limits.ts';
 export { Certificates, shownFor, type Validity } from './tls/certificates.ts';
 export { hasName, identityOf, nameOf, type CertificateList } from './tls/chain.ts';
 export { pemFile } from './tls/pem-file.ts';
+export { certificateNameIn, missesPath, tlsObstacleOf, type TlsObstacle } from './next-handshake.ts';
 export { SocketStream } from './socket-stream.ts';
 export { onUpgrade } from './web-socket/upgrade.ts';
 export { ClientListener } from './client-listener.ts';

@@ -3,6 +3,7 @@
  * out about the client. There is a timeout, and an error closes only this connection.
  */
 import { isIPv6, type Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { isLoopbackHost } from '../../base/index.ts';
 import type { StreamRoute } from '../../ports/index.ts';
 import type { HandshakeErrorCode } from './errors.ts';
@@ -16,6 +17,9 @@ export class PendingConnection implements StreamRoute {
   /** The client as far as it is known: the other end, or the client that the load balancer names. */
   remote: string;
   certificateName: string | null = null;
+  secured: TLSSocket | null = null;
+  /** The path of its WebSocket. */
+  path: string | null = null;
   isProxied = false;
   isRemote: boolean;
   #localAddress: string | undefined;

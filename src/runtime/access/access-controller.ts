@@ -3,7 +3,7 @@
  * (ACL). The rules are looked up for each request, so a committed change applies from the next request on.
  * Source: MQTT 3.1.1 §5.4.
  */
-import { withoutShare, type AccessState, type AclChecker } from '../../core/access/index.ts';
+import { withoutShare, type AclChecker } from '../../core/access/index.ts';
 import { temporaryDestination, type UserIdRule } from '../../core/translation/index.ts';
 import type {
   Access,
@@ -13,11 +13,11 @@ import type {
   ClientOrigin,
   LoginOffer,
   ScramLogin,
+  SentLogin,
 } from './access.ts';
 import { collectedTopicsOf, slashSpellingsOf, virtualTopicsOf } from './destination-rights.ts';
-import type { ClientDirectory } from './directory-access.ts';
+import type { ClientDirectory, DirectoryView } from './directory-access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
-import type { AccessOptions } from './options.ts';
 
 type Acl = Pick<AclChecker, 'mayPublish' | 'maySubscribe' | 'mayAdminister' | 'denies' | 'deniesBoth'>;
 
@@ -39,7 +39,7 @@ export class AccessController implements Access {
   #acls = new WeakMap<ClientIdentity, Acl>();
   /** The version of the rules that `#acls` were made from. */
   #aclsVersion: object = {};
-  #directory: ClientDirectory | null = null;
+  #directory: DirectoryView | null = null;
   /** Each is replaced if its source in the state is, or if a directory account changes. */
   #userRevocation = { source: {}, userCount: 0 };
   #permissionRevocation = { source: {}, topicsVersion: 0 };
@@ -59,24 +59,20 @@ export class AccessController implements Access {
     });
   }
 
-  /** Returns a controller that decides as this one would with other users and rules, or other options. */
-  alternative({
-    state,
-    options,
-  }: Readonly<{ state?: AccessState; options?: AccessOptions }>): AccessController {
-    const deps = this.#deps;
-    const other = new AccessController({
-      ...deps,
-      state: state === undefined ? deps.state : () => state,
-      options: options ?? deps.options,
-    });
-    other.#directory = this.#directory;
+  /** Returns a controller that decides as this one would with other users, rules, queues or settings. */
+  alternative({ directory, ...deps }: Partial<AccessDeps & { directory: DirectoryView }>): AccessController {
+    const other = new AccessController({ ...this.#deps, ...deps });
+    other.#directory = directory ?? this.#directory;
     return other;
   }
 
-  /** Returns false if a client that has logged in like this would be refused. It checks no password. */
-  wouldAdmit(identity: ClientIdentity, origin: ClientOrigin): boolean {
-    return this.#logins.wouldAdmit(identity, origin);
+  /** Returns the user of a client that logs in as before; null if it would be refused. It checks no password. */
+  nextLogin(
+    identity: ClientIdentity,
+    origin: ClientOrigin,
+    sent: SentLogin,
+  ): Pick<ClientIdentity, 'user'> | null {
+    return this.#logins.nextLogin(identity, origin, sent);
   }
 
   get userRevocation(): object {

@@ -19,6 +19,9 @@ export type ClientCredentials = Readonly<{
 
 export type ClientOrigin = Pick<ClientCredentials, 'certificateName' | 'address' | 'hasTls' | 'isRemote'>;
 
+/** What a connection remembers of its client's credentials. */
+export type SentLogin = Readonly<{ userName: string | null; hasPassword: boolean }>;
+
 /** A client that was accepted. Pass this same object to check what it may do. */
 export type ClientIdentity = Readonly<{
   type: 'admitted';
@@ -33,8 +36,7 @@ export type ClientIdentity = Readonly<{
     | { kind: 'password'; user: User }
     | { kind: 'certificate'; mustBeKnown: boolean }
     | { kind: 'directory'; fingerprint: string }
-    // The name of an anonymous client is ignored while the pair has no users.
-    | { kind: 'none'; hasSentName?: true }
+    | { kind: 'none' }
   >;
 }>;
 

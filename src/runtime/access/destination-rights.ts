@@ -6,11 +6,15 @@ import {
   virtualTopicOf as byDefault,
   type VirtualTopics,
 } from '../../base/index.ts';
-import { sourceQueueOf, type Broker } from '../../core/broker/index.ts';
+import { sourceQueueOf, type Broker, type DeclaredQueue } from '../../core/broker/index.ts';
+
+type Collecting = Pick<DeclaredQueue, 'name' | 'settings'>;
+type Queues = Pick<Broker['queues'], 'deadLetterQueues' | 'topicsVersion'> &
+  Readonly<{ get: (name: string) => Collecting | null; all: () => readonly Collecting[] }>;
 
 export type QueueTopics = Readonly<{
   /** Returns the broker's current queues. Absent if there are none. */
-  queues?: () => Broker['queues'];
+  queues?: () => Queues;
   virtualTopicOf?: VirtualTopics;
 }>;
 
@@ -48,7 +52,7 @@ export function collectedTopicsOf(address: string, { queues }: QueueTopics): rea
 const sharedTopics = new WeakMap<object, ReadonlyMap<string, ReadonlySet<string>>>();
 
 /** Returns the filters of the queues that send to each dead-letter queue. */
-function sharedTopicsOf(queues: Broker['queues']): ReadonlyMap<string, ReadonlySet<string>> {
+function sharedTopicsOf(queues: Queues): ReadonlyMap<string, ReadonlySet<string>> {
   const known = sharedTopics.get(queues.all());
   if (known !== undefined) return known;
   const found = new Map<string, Set<string>>();

@@ -69,3 +69,9 @@ export interface ClientDirectory extends DirectoryAccess {
   /** Returns null unless the user is, or was, a directory account. */
   ownerOf(user: string): DirectoryOwner | null;
 }
+
+/** The part that decides about a client. */
+export type DirectoryView = Pick<
+  ClientDirectory,
+  'isEnabled' | 'acceptsLogins' | 'login' | 'current' | 'ownerOf'
+>;

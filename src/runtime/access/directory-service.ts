@@ -1,5 +1,5 @@
 /** Runs the directory logins of one server: follows the settings, checks accounts and servers regularly, and reports. */
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { turnsOf, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import {
   RepeatedTask,
   type Directory,
@@ -7,7 +7,7 @@ import {
   type DirectoryServerCheck,
 } from '../../ports/index.ts';
 import type { DirectoryStatus } from '../../reports/index.ts';
-import { AccountRecords, type AccountRecordsDeps } from './account-records.ts';
+import { AccountRecords, type AccountRecord, type AccountRecordsDeps } from './account-records.ts';
 import type { CachedPasswordsDeps } from './cached-passwords.ts';
 import type {
   ClientDirectory,
@@ -46,6 +46,7 @@ const LATE: DirectoryStatus = {
 
 export class DirectoryService implements ClientDirectory {
   readonly #deps: DirectoryServiceDeps;
+  readonly #records: AccountRecords;
   readonly #accounts: DirectoryAccounts;
   readonly #logins: DirectoryLogins;
   readonly #recheck: RepeatedTask;
@@ -73,6 +74,7 @@ export class DirectoryService implements ClientDirectory {
     this.#options = options;
     this.#directory = directory;
     const records = new AccountRecords({ ...deps, isActive: () => !this.#isClosed && deps.isActive() });
+    this.#records = records;
     const shared = { ...deps, records, passwordsInUse: new PasswordsInUse(), options: () => this.#options };
     this.#accounts = new DirectoryAccounts({
       ...shared,
@@ -129,6 +131,15 @@ export class DirectoryService implements ClientDirectory {
   ownerOf(user: string): DirectoryOwner | null {
     const record = this.#accounts.recordOf(user);
     return record === null || userOf(record) === user ? record : { ...record, state: 'replaced' };
+  }
+
+  /** Returns the accounts that have logged in at some time. */
+  async *records(): AsyncIterable<AccountRecord> {
+    for (const name of await this.#records.names()) {
+      const record = this.#records.get(name);
+      if (record !== null) yield record;
+      await turnsOf(this.#deps.clock).spend(1);
+    }
   }
 
   onChange(listener: () => void): void {

@@ -11,9 +11,11 @@ export {
   type ClientPermissions,
   type LoginRefusal,
   type ScramLogin,
+  type SentLogin,
 } from './access.ts';
 export { AccessController } from './access-controller.ts';
-export { type DirectoryAccess, type DirectoryAccount } from './directory-access.ts';
+export { type DirectoryAccess, type DirectoryAccount, type DirectoryView } from './directory-access.ts';
+export { type AccountRecord } from './account-records.ts';
 export { DirectoryService } from './directory-service.ts';
 export { HashSemaphore } from './semaphore.ts';
 export { PasswordVerifier } from './password-verifier.ts';

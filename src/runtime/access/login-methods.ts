@@ -22,10 +22,11 @@ import type {
   LoginRefusal,
   ScramResponse,
   ScramLogin,
+  SentLogin,
 } from './access.ts';
 import { namesBySubject, usersBySubject } from './certificate-users.ts';
 import type { QueueTopics } from './destination-rights.ts';
-import type { ClientDirectory, DirectoryLoginResult } from './directory-access.ts';
+import type { DirectoryView, DirectoryLoginResult } from './directory-access.ts';
 import { accessErrors, type AccessErrorCode } from './errors.ts';
 import type { AccessOptions } from './options.ts';
 import type { HashSemaphore } from './semaphore.ts';
@@ -52,15 +53,13 @@ export type AccessDeps = QueueTopics &
     nonce: () => string;
   }>;
 
-const NAME_IGNORED = { kind: 'none', hasSentName: true } as const;
-
 export class LoginMethods {
   readonly #deps: AccessDeps;
   readonly #verifier: PasswordVerifier;
   readonly #userOfSubject: (subject: string) => string | undefined;
-  readonly #directory: () => ClientDirectory | null;
+  readonly #directory: () => DirectoryView | null;
 
-  constructor(deps: AccessDeps, directory: () => ClientDirectory | null) {
+  constructor(deps: AccessDeps, directory: () => DirectoryView | null) {
     assert(deps.key.length >= 16, 'a key that nobody guesses');
     this.#deps = deps;
     this.#directory = directory;
@@ -90,8 +89,7 @@ export class LoginMethods {
         'LS_ACCESS_ANONYMOUS',
         accessErrors.LS_ACCESS_ANONYMOUS(options.anonymous),
       );
-    const loginMethod = userName === null ? ({ kind: 'none' } as const) : NAME_IGNORED;
-    return { type: 'admitted', user: null, clientId, loginMethod };
+    return { type: 'admitted', user: null, clientId, loginMethod: { kind: 'none' } };
   }
 
   beginScramLogin(clientId: string): ScramLogin {
@@ -139,23 +137,27 @@ export class LoginMethods {
     }
   }
 
-  wouldAdmit({ user, clientId, loginMethod }: ClientIdentity, origin: ClientOrigin): boolean {
-    const { options, state } = this.#deps;
+  nextLogin(
+    { user, clientId, loginMethod }: ClientIdentity,
+    origin: ClientOrigin,
+    sent: SentLogin,
+  ): Pick<ClientIdentity, 'user'> | null {
+    const [{ options }, state, directory] = [this.#deps, this.#deps.state(), this.#directory()];
+    const userName = loginMethod.kind === 'password' ? user : sent.userName;
     if (origin.certificateName !== null && options.certificateNames !== 'ignore') {
-      const credentials = { ...origin, clientId, userName: user, password: null };
-      const result = this.authenticate(credentials, () => false);
-      return !(result instanceof Promise) && result.type === 'admitted';
+      const result = this.authenticate({ ...origin, clientId, userName, password: null }, () => false);
+      return !(result instanceof Promise) && result.type === 'admitted' ? result : null;
     }
-    switch (loginMethod.kind) {
-      case 'password':
-        return hasPassword(loginMethod.user) || options.passwordless === 'allow';
-      case 'certificate':
-        return this.#mayBeAnonymous(origin);
-      case 'directory':
-        return true;
-      case 'none':
-        return this.#mayBeAnonymous(origin) && (loginMethod.hasSentName !== true || state().userCount === 0);
+    const found = userName === null ? null : state.user(userName);
+    if (found !== null) {
+      const isProven = sent.hasPassword || loginMethod.kind === 'password';
+      return (hasPassword(found) ? isProven : options.passwordless === 'allow') ? { user: userName } : null;
     }
+    if (userName !== null && directory?.isEnabled === true)
+      return loginMethod.kind === 'directory' && directory.acceptsLogins(origin.hasTls) ? { user } : null;
+    return this.#mayBeAnonymous(origin) && (userName === null || state.userCount === 0)
+      ? { user: null }
+      : null;
   }
 
   isKnown(user: string): boolean {
@@ -222,7 +224,7 @@ export class LoginMethods {
   }
 
   #loginByDirectory(
-    directory: ClientDirectory,
+    directory: DirectoryView,
     name: string,
     { password, clientId, address, hasTls }: ClientCredentials,
     isWanted: () => boolean,

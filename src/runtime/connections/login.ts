@@ -11,6 +11,7 @@ import type {
   ClientIdentity,
   ClientOrigin,
   LoginRefusal,
+  SentLogin,
 } from '../access/index.ts';
 import type { Admitted, ClientAdmission } from './client-admission.ts';
 
@@ -23,6 +24,8 @@ export type ClientLoginDeps = Readonly<{
   onResult: () => void;
 }>;
 
+const NOTHING_SENT: SentLogin = { userName: null, hasPassword: false };
+
 export class ClientLogin {
   readonly #deps: ClientLoginDeps;
   #identity: ClientIdentity | null = null;
@@ -30,6 +33,7 @@ export class ClientLogin {
   #admission: LoginResult | null = null;
   #willTopic: string | null = null;
   #isWaiting = false;
+  #sent: SentLogin = NOTHING_SENT;
 
   constructor(deps: ClientLoginDeps) {
     this.#deps = deps;
@@ -49,11 +53,18 @@ export class ClientLogin {
     return this.#deps.origin;
   }
 
+  /** SCRAM sends neither a name nor a password in this way. */
+  get sent(): SentLogin {
+    return this.#sent;
+  }
+
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
   authenticate(credentials: Omit<ClientCredentials, keyof ClientOrigin>, willTopic: string | null): void {
     const { clientAdmission, origin, isOpen, onResult } = this.#deps;
     const { certificateName, address, hasTls, isRemote } = origin;
+    const { userName, password } = credentials;
     this.#willTopic = willTopic;
+    if (userName) this.#sent = { userName, hasPassword: password !== null && password.length > 0 };
     const admission = clientAdmission.access.authenticate(
       { certificateName, address, hasTls, isRemote, ...credentials },
       isOpen,

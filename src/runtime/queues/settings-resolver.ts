@@ -62,10 +62,14 @@ export class SettingsResolver {
   }
 
   /** Returns the resolver that the pair would have with these sections of a profile. */
-  withProfile({ queueSettings, autoQueues, mqtt, durableSubscriptions }: Sections): SettingsResolver {
+  withProfile(
+    { queueSettings, autoQueues, mqtt, durableSubscriptions }: Sections,
+    isShared?: (name: string) => boolean,
+  ): SettingsResolver {
     return new SettingsResolver({
       ...this.#deps,
       ...{ autoQueues, mqtt, durableSubscriptions },
+      ...(isShared && { isSharedDeadLetterQueue: isShared }),
       patterns: () => queueSettings,
     });
   }

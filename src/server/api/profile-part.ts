@@ -4,11 +4,12 @@
  */
 import * as z from 'zod';
 import { listOf, resultSchema } from '../../admin/index.ts';
-import { LAST_RELEASE, otherServer, SERVERS } from '../../base/index.ts';
+import { LAST_RELEASE, otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import { isLivePath, keysChangedBy, type ProfileChange } from '../../profile/index.ts';
 import type { ServerContext } from '../context.ts';
 import { peerAdminClient } from '../peer-client.ts';
-import type { ApplySteps } from '../settings/apply-steps.ts';
+import { unpreviewed, type ApplySteps } from '../settings/apply-steps.ts';
 import { editPart, editsOn, type EditRequest, type EditResult } from '../settings/edit-pair.ts';
 import { outcomeOf } from '../settings/outcomes.ts';
 import { refusalFromError } from '../settings/save-error.ts';
@@ -57,7 +58,7 @@ type LastReleaseApi = Readonly<{
 
 /** Returns null unless the other server has the last release. Adds what that release does not report. */
 export async function editThroughLastRelease(
-  { settings, running, profile }: ServerContext,
+  { settings, running, profile, pair }: ServerContext,
   request: EditRequest,
   by: string,
 ): Promise<EditResult | null> {
@@ -73,11 +74,13 @@ export async function editThroughLastRelease(
     .post('/profile', request)
     .catch(refusalFromError);
   if (result.kind !== 'done') return result;
+  const pathsOn = (server: ServerName): string[][] =>
+    editsOn(server, request.changes).map(({ key }) => key.split('.'));
+  const unknown = serves(pair.state) ? [] : unpreviewed(pathsOn(otherServer(profile.server)));
   const outcomes = (request.isTrial === true ? [] : SERVERS).map((server) => {
-    const paths = editsOn(server, request.changes).map(({ key }) => key.split('.'));
-    const changes = paths.map((path) => ({ path, needsRestart: !isLivePath(path) }));
+    const changes = pathsOn(server).map((path) => ({ path, needsRestart: !isLivePath(path) }));
     return outcomeOf(server, changes, server === profile.server ? delays : []);
   });
   const ofFiles = result.faults.map(({ on, fault }) => `${on}: ${fault.where}: ${fault.text}`);
-  return { ...result, effects, warnings: [...ofFiles, ...warnings, ...effects], outcomes };
+  return { ...result, effects, warnings: [...ofFiles, ...unknown, ...warnings, ...effects], outcomes };
 }

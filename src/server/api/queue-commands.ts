@@ -16,7 +16,6 @@ import { parseQueue } from '../../profile/index.ts';
 import {
   forgetDuplicateIds,
   queuesFrom,
-  dropWarning,
   pauseWarning,
   type MessageTally,
 } from '../../runtime/queues/index.ts';
@@ -24,6 +23,7 @@ import { namesDeadLetterQueue } from '../../runtime/queues/options.ts';
 import { commit, commitExclusive, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
+import { previewQueue } from '../preview/index.ts';
 import {
   doneResult,
   endpoint,
@@ -77,6 +77,8 @@ export const queueCommandEndpoint = endpoint({
           entry: auditEntry(body),
           uses: uses(body),
           begin: (tally): CommandWork<QueueResult> | ApiRefusal => {
+            if (body.type === 'purge' && body.deadLetters === true && hasSharedDeadLetters(server, body.name))
+              return changeDeadLetters(server, 'discard', { queue: body.name }, tally);
             if (body.type !== 'return' && body.type !== 'discard')
               return { next: () => inOrder(() => removeAll(server, body, tally)) };
             if (sharedQueue(server, body.name) === null) return unknown(body.name);
@@ -92,6 +94,11 @@ export const queueCommandEndpoint = endpoint({
       : inOrder(() => configure(server, body));
   },
 });
+
+/** True if its next dead letters are among those of other queues, so that a purge must choose them. */
+const hasSharedDeadLetters = (server: ServerContext, name: string): boolean =>
+  sharedQueue(server, name) !== null &&
+  server.broker.queues.deadLetterQueues.locate(deadLetterQueueOf(name)).isOwn !== undefined;
 
 const isRemoval = (body: QueueCommand): body is Removal =>
   !['create', 'set', 'pause', 'resume'].includes(body.type);
@@ -154,10 +161,9 @@ async function removeAll(
 async function define(server: ServerContext, body: Definition): Promise<QueueResult> {
   const plan = planOf(server, body);
   if ('kind' in plan) return plan;
-  if (body.dryRun === true) {
-    const found = sharedQueue(server, body.name);
-    return resultWith(found, found && dropWarning(found, plan.queue));
-  }
+  const found = sharedQueue(server, body.name);
+  const effects = found === null ? [] : await previewQueue(server, plan.queue);
+  if (body.dryRun === true) return resultWith(found, effects.length === 0 ? null : effects.join('. '));
   const op = { type: 'defineQueue', origin: 'operator', ...plan.queue, isAdopting: plan.isAdopting } as const;
   const noMemory = requireMemory(server, op);
   if (noMemory !== null) return noMemory;
@@ -165,7 +171,7 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
   if (outcome === 'unconfirmed') return unconfirmedResult();
   if (outcome.type === 'refused') return inProfile(body.name, 'set');
   const messages = server.broker.queues.get(plan.queue.name)?.queue.length ?? 0;
-  return doneResult({ messages, isFull: false, warnings: plan.warnings });
+  return doneResult({ messages, isFull: false, warnings: [...plan.warnings, ...effects] });
 }
 
 const SUBSCRIPTION_ADVICE =
@@ -225,8 +231,7 @@ function planOf(
 }
 
 function excessWarnings(found: DeclaredQueueView, next: DeclaredQueue): string[] {
-  const [{ queue }, { bounds }, drops] = [found, next.settings, dropWarning(found, next)];
-  if (drops !== null) return [drops];
+  const [{ queue }, { bounds }] = [found, next.settings];
   return bounds.whenFull === 'dropOldest' || (queue.length <= bounds.messages && queue.bytes <= bounds.bytes)
     ? []
     : ['the queue holds more than its new limits allow. It refuses new messages until enough were read'];

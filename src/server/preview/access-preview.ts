@@ -53,7 +53,7 @@ function* preview(
   const hasMore = first >= 0 && first + RULES_TOGETHER_MAX < changes.length;
   if (hasMore) states.push(yield* state.copyWith(opsOf(changes.slice(0, first + RULES_TOGETHER_MAX))));
   const removed = new Set(changes.flatMap((change) => (change.type === 'removeUser' ? [change.name] : [])));
-  const after = states.map((one) => access.alternative({ state: one }));
+  const after = states.map((one) => access.alternative({ state: () => one }));
   const effects = yield* clientEffects(deps, { before: access, after, removed });
   if (first >= 0 && effects.length > 0)
     effects.unshift(

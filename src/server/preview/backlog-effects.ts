@@ -1,27 +1,31 @@
-/** Finds what new settings would do to existing queues, sessions and subscriptions. */
+/** Finds what new settings would do to the backlogs of forwards, and to sessions and subscriptions. */
 import {
   NO_LIMIT,
-  sourceQueueOf,
   QUEUE_SETTING_KEYS,
   queueSettingText,
   countText,
-  countWithNoun,
   exactDurationText,
   type SlicedWork,
 } from '../../base/index.ts';
-import { NEVER_EXPIRES, queuedTimes, type Backlog, type QueueBounds } from '../../core/broker/index.ts';
-import { forwardBoundsOf, forwardQueues, forwardQueueName } from '../../features/forwards/runtime/index.ts';
-import { forwardedQueue } from '../../features/forwards/core/index.ts';
+import {
+  NEVER_EXPIRES,
+  queuedTimes,
+  type Backlog,
+  type Broker,
+  type QueueBounds,
+  type QueuedMessage,
+} from '../../core/broker/index.ts';
+import { forwardBoundsOf, forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { dropsExpired, forwardedQueue } from '../../features/forwards/core/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { liveBoundsOf } from '../../runtime/connections/index.ts';
-import { profileQueues, dropWarning, overflowOf } from '../../runtime/queues/index.ts';
+import { profileQueues, overflowOf } from '../../runtime/queues/index.ts';
 import type { ServerCore } from '../../runtime/server/index.ts';
 import { DeletedMessages } from '../clients/deleted-messages.ts';
-import { Affected, quoted } from './affected.ts';
+import { Affected, quoted, withMessages } from './affected.ts';
 
 export type BacklogEffectDeps = Pick<ServerCore, 'broker' | 'resolver' | 'connections'>;
 
-const NAMED_MAX = 50;
 const ANY_BOUNDS: QueueBounds = { ...NO_LIMIT, whenFull: 'refuse' };
 
 /** Returns a warning for each queue that loses settings which a command has given it. */
@@ -49,49 +53,47 @@ export function* backlogEffects(
   next: Profile,
 ): SlicedWork<string[]> {
   return [
-    ...(yield* queueEffects(deps, next)),
     ...(yield* forwardEffects(deps, before, next)),
     ...(yield* sessionEffects(deps, next)),
     ...(yield* expiryEffects(deps, before, next)),
   ];
 }
 
-const fullText = (name: string, messages: number): string =>
-  `${quoted(name)} (${countWithNoun(messages, 'message')})`;
-
-const REFUSES = 'will be full, so that publishers are refused until there is space';
-
-export function* queueEffects(
-  { broker, resolver: present }: BacklogEffectDeps,
-  next: Profile,
-): SlicedWork<string[]> {
-  const resolver = present.withProfile(next);
-  const declared = new Map(
-    [
-      ...profileQueues(next).map((queue) => resolver.resolve({ ...queue, origin: 'profile' })),
-      ...forwardQueues(next.forwards),
-    ].map((queue) => [queue.name, queue]),
-  );
-  const drops: string[] = [];
-  const full = new Affected();
-  for (const found of broker.queues.all()) {
-    yield;
-    const { name, queue, settings } = found;
-    if (queue.length === 0) continue;
-    const isOfForward = sourceQueueOf(name).startsWith(forwardQueueName(''));
-    const wanted = declared.get(name) ?? (isOfForward ? found : resolver.resolve(found));
-    const drop = dropWarning(found, wanted);
-    if (drop !== null) drops.push(drop);
-    else if (!isOfForward && overflowOf(queue, settings.bounds, wanted.settings.bounds) !== null)
-      full.add(fullText(name, queue.length));
-  }
-  const more = drops.splice(NAMED_MAX).length;
-  if (more > 0) drops.push(`${countWithNoun(more, 'more queue')} will also drop messages`);
-  return [...drops, ...full.texts('queue', REFUSES)];
-}
+export const REFUSES = 'will be full, so that publishers are refused until there is space';
 
 /** Counting may read the disk. */
-const OLD_MESSAGES_MAX = 10_000;
+const CHECKED_MAX = 10_000;
+
+/** Returns a text like `2 of 3`; null if no message matches. `matches`: null if no later one can. */
+function* countMessages(
+  broker: Broker,
+  name: string,
+  matches: (queued: QueuedMessage) => boolean | null,
+): SlicedWork<string | null> {
+  const queue = broker.queues.get(name)?.queue;
+  let [count, checked] = [0, 0];
+  for (const queued of queue?.since(0) ?? []) {
+    const isMatch = matches(queued);
+    if (isMatch === null) break;
+    count += Number(isMatch);
+    if ((checked += 1) === CHECKED_MAX) break;
+    yield;
+    if (broker.queues.get(name)?.queue !== queue) break;
+  }
+  const length = queue?.length ?? 0;
+  if (checked < CHECKED_MAX || checked >= length)
+    return count === 0 ? null : `${countText(count)} of ${countText(length)}`;
+  return count === 0
+    ? `perhaps some of ${countText(length)}`
+    : `at least ${countText(count)} of ${countText(length)}`;
+}
+
+export function countExpiring(broker: Broker, name: string): SlicedWork<string | null> {
+  const through = broker.queues.get(name)?.queue.expiringThrough ?? 0;
+  return countMessages(broker, name, (queued) =>
+    queued.number < through ? queuedTimes(queued).expiresAt !== null : null,
+  );
+}
 
 /** `queueEffects` has those of `dropOldest`. */
 function* forwardEffects(
@@ -99,33 +101,38 @@ function* forwardEffects(
   before: Profile,
   next: Profile,
 ): SlicedWork<string[]> {
-  const [old, refusing, dropping] = [new Affected(), new Affected(), new Affected()];
+  const [old, expiring, refusing, dropping] = [
+    new Affected(),
+    new Affected(),
+    new Affected(),
+    new Affected(),
+  ];
   for (const [name, forward] of Object.entries(next.forwards)) {
-    const queueNow = () => broker.queues.get(forwardQueueName(name))?.queue;
-    const [queue, previous] = [queueNow(), before.forwards[name]];
+    const [queue, previous] = [broker.queues.get(forwardQueueName(name))?.queue, before.forwards[name]];
     // One that reads a queue has no limits of its own.
     if (!forward.enabled || forwardedQueue(forward) !== null || queue === undefined) continue;
     const had = previous?.enabled === true ? previous : null;
     const bounds = forwardBoundsOf(forward);
     const isFull = overflowOf(queue, had === null ? ANY_BOUNDS : forwardBoundsOf(had), bounds) !== null;
     if (isFull && bounds.whenFull !== 'dropOldest')
-      (bounds.whenFull === 'refuse' ? refusing : dropping).add(fullText(name, queue.length));
+      (bounds.whenFull === 'refuse' ? refusing : dropping).add(withMessages(name, queue.length));
+    if (dropsExpired(forward) && (had === null || !dropsExpired(had))) {
+      const share = yield* countExpiring(broker, forwardQueueName(name));
+      if (share !== null) expiring.add(`${quoted(name)} (${share})`);
+    }
     const { ageMax } = forward.limits;
     if (!isSooner(ageMax, had?.limits.ageMax ?? 0)) continue;
     const until = (connections.knownPairTime() ?? 0) - ageMax;
-    let count = 0;
-    for (const queued of queue.since(0)) {
-      if ((queuedTimes(queued).arrivedAt ?? Infinity) > until || (count += 1) === OLD_MESSAGES_MAX) break;
-      yield;
-      if (queueNow() !== queue) break;
-    }
-    if (count > 0)
-      old.add(
-        `${quoted(name)} (${count === OLD_MESSAGES_MAX ? 'at least ' : ''}${countText(count)} of ${countText(queue.length)})`,
-      );
+    const share = yield* countMessages(
+      broker,
+      forwardQueueName(name),
+      (queued) => (queuedTimes(queued).arrivedAt ?? Infinity) <= until || null,
+    );
+    if (share !== null) old.add(`${quoted(name)} (${share})`);
   }
   return [
     ...old.texts('forward', 'will drop the messages that are older than limits.ageMax'),
+    ...expiring.texts('forward', 'will drop the messages that have an expiry, once that has passed'),
     ...dropping.texts('forward', 'will be full, so that new messages are dropped until there is space'),
     ...refusing.texts('forward', REFUSES),
   ];
@@ -140,7 +147,7 @@ function* sessionEffects(
   const visit = ({ name, messages, bounds: had }: Backlog): void => {
     const overflow = overflowOf(messages, had, bounds);
     if (overflow === null) return;
-    if (bounds.whenFull === 'refuse') return full.add(fullText(name, messages.length));
+    if (bounds.whenFull === 'refuse') return full.add(withMessages(name, messages.length));
     const share = `${overflow.isEstimate ? 'about ' : ''}${countText(overflow.count)} of ${countText(messages.length)}`;
     dropping.add(`${quoted(name)} (${share})`, overflow.count);
   };
@@ -150,7 +157,8 @@ function* sessionEffects(
   }
   const slow = new Affected();
   for (const { isDurable, name, messages, bounds: had } of connections.connectedSessions()) {
-    if (!isDurable && overflowOf(messages, had, bounds) !== null) slow.add(fullText(name, messages.length));
+    if (!isDurable && overflowOf(messages, had, bounds) !== null)
+      slow.add(withMessages(name, messages.length));
     yield;
   }
   const noun = ['MQTT session or shared subscription', 'MQTT sessions or shared subscriptions'] as const;
@@ -177,7 +185,7 @@ function* expiryEffects(
     for (const session of broker.sessions()) {
       if (session.detachedAt !== null && (session.expiresAt ?? Infinity) > now + sessionExpiryMax * 1000) {
         const messages = deleted.add(session);
-        sessions.add(fullText(session.clientId, messages), messages);
+        sessions.add(withMessages(session.clientId, messages), messages);
       }
       yield;
     }
@@ -185,7 +193,7 @@ function* expiryEffects(
   if (isSooner(deleteAfter, before.durableSubscriptions.deleteAfter))
     for (const { name, origin, terms, queue } of broker.queues.all()) {
       if (origin === 'subscription' && broker.queues.readersOf(name).length === 0)
-        subscriptions.add(fullText(terms?.subscription?.name ?? name, queue.length), queue.length);
+        subscriptions.add(withMessages(terms?.subscription?.name ?? name, queue.length), queue.length);
       yield;
     }
   const timeText = (seconds: number): string => exactDurationText(seconds * 1000);

@@ -1,15 +1,45 @@
 /** Previews new settings: what they do to queued messages, and to the clients that are connected. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, type SlicedWork } from '../../base/index.ts';
-import { enabledListeners } from '../../io/net/index.ts';
+import { virtualTopicsFrom, type Clock, type SlicedWork } from '../../base/index.ts';
+import type { DeclaredQueue } from '../../core/broker/index.ts';
 import type { Profile } from '../../profile/index.ts';
+import type { AccessController } from '../../runtime/access/index.ts';
+import { dottedPrefixesOf } from '../clients/listeners.ts';
 import type { SettingsPreview } from '../settings/apply-steps.ts';
 import { Affected, clientText } from './affected.ts';
 import { backlogEffects, takenOverQueues, type BacklogEffectDeps } from './backlog-effects.ts';
 import { runPreview } from './bounded.ts';
 import { clientEffects, type ClientEffectDeps } from './client-effects.ts';
+import {
+  askDirectory,
+  directoryEffects,
+  directoryView,
+  type DirectoryAnswers,
+  type DirectoryEffectDeps,
+} from './directory-effects.ts';
+import { limitEffects, type LimitEffectDeps } from './limit-effects.ts';
+import {
+  listenerEffects,
+  nextCertificates,
+  originsWith,
+  type ListenerCertificates,
+  type Profiles,
+} from './listener-effects.ts';
+import { amqpEffects, mqttEffects, surplusEffects } from './protocol-effects.ts';
+import { hasSameTopics, NextQueues, queueEffects, queuesWith } from './queue-effects.ts';
 
-export type SettingsPreviewDeps = BacklogEffectDeps & ClientEffectDeps;
+export type SettingsPreviewDeps = BacklogEffectDeps &
+  ClientEffectDeps &
+  DirectoryEffectDeps &
+  LimitEffectDeps &
+  Readonly<{
+    clock: Clock;
+    /** The pair no longer writes the format of the last release. */
+    isCurrent: boolean;
+    certificates: ListenerCertificates;
+    /** Returns the most connections that this machine would accept with the memory of this profile. */
+    connectionsMaxOf: (profile: Profile) => number;
+  }>;
 
 /** An MQTT connection keeps the values with which it started. */
 const PER_CONNECTION = [
@@ -18,109 +48,149 @@ const PER_CONNECTION = [
 ];
 const QUEUE_LIMITS = ['queueMessagesMax', 'queueSizeMax', 'queueWhenFull'] as const;
 
-/** Never rejects. `isCurrent`: the pair no longer writes the format of the last release. */
-export const previewSettings = (
-  deps: SettingsPreviewDeps,
-  { clock, isCurrent }: Readonly<{ clock: Clock; isCurrent: boolean }>,
-  before: Profile,
-  next: Profile,
-): Promise<SettingsPreview> =>
-  runPreview(clock, preview(deps, before, next, isCurrent), (warning) => ({
-    effects: [],
-    warnings: [warning],
-    delays: [],
-  }));
+/** Never rejects. */
+export const previewSettings = (deps: SettingsPreviewDeps, profiles: Profiles): Promise<SettingsPreview> =>
+  runPreview<SettingsPreview>(
+    deps.clock,
+    async (isWanted) => {
+      const [answers, certificates] = await Promise.all([
+        askDirectory(deps, profiles, { clock: deps.clock, isWanted }),
+        nextCertificates(profiles, deps.clock),
+      ]);
+      return preview(deps, profiles, answers, certificates);
+    },
+    (warning) => ({ effects: [], warnings: [warning], delays: [] }),
+  );
+
+/** Returns what a command's settings for an existing queue would remove, and whom they cut off. Never rejects. */
+export function previewQueue(
+  deps: ClientEffectDeps & Readonly<{ clock: Clock }>,
+  queue: DeclaredQueue,
+): Promise<string[]> {
+  function* work(): SlicedWork<string[]> {
+    const { deadLetterQueues } = deps.broker.queues;
+    // Most changes concern no other queue, and no permission.
+    if (hasSameTopics(deps.broker.queues.get(queue.name) ?? queue, queue))
+      return (yield* queueEffects(deps, { all: () => [queue], deadLetterQueues })).losses;
+    const queues = yield* NextQueues.of(deps, (found) =>
+      found.name === queue.name ? { ...queue, origin: 'operator' } : found,
+    );
+    const { losses } = yield* queueEffects(deps, queues);
+    if (!deps.access.mayDeny) return losses;
+    const after = [deps.access.alternative({ queues: () => queues })];
+    return [...losses, ...(yield* clientEffects(deps, { before: deps.access, after }))];
+  }
+  return runPreview(deps.clock, work(), (warning) => [warning]);
+}
+
+const differs = ({ before, next }: Profiles, partOf: (profile: Profile) => unknown): boolean =>
+  !isDeepStrictEqual(partOf(before), partOf(next));
 
 function* preview(
   deps: SettingsPreviewDeps,
-  before: Profile,
-  next: Profile,
-  isCurrent: boolean,
+  profiles: Profiles,
+  answers: DirectoryAnswers | null,
+  certificates: ListenerCertificates,
 ): SlicedWork<SettingsPreview> {
-  const accessOf = ({ access: options }: Profile) => deps.access.alternative({ options });
+  const { before, next } = profiles;
   const afterRestart = [
-    ...(isDeepStrictEqual(before.access, next.access)
-      ? []
-      : yield* clientEffects(deps, { before: accessOf(before), after: [accessOf(next)] })),
-    ...(yield* listenerEffects(deps, before, next)),
+    ...(yield* accessEffects(deps, profiles)),
+    ...(yield* listenerEffects(deps.connections.connected(), profiles, {
+      running: deps.certificates,
+      next: certificates,
+    })),
+    ...(yield* amqpEffects(deps, profiles)),
+    ...(yield* surplusEffects(
+      deps,
+      [
+        deps.connectionsMaxOf(before),
+        before.memory.sizeMax === next.memory.sizeMax ? Infinity : deps.connectionsMaxOf(next),
+      ],
+      'the limit for memory.sizeMax',
+    )),
   ];
   return {
     effects: [
-      ...(yield* backlogEffects(deps, before, next)),
-      ...(yield* connectionEffects(deps, before, next)),
+      ...(yield* liveEffects(deps, profiles, answers)),
       ...afterRestart.map((text) => `after the restart, ${text}`),
     ],
     warnings: takenOverQueues(deps, next),
-    delays: yield* delaysOf(deps, before, next, isCurrent),
+    delays: yield* delaysOf(deps, before, next),
   };
 }
 
-function* listenerEffects(
-  { connections }: SettingsPreviewDeps,
-  before: Profile,
-  next: Profile,
+function* liveEffects(
+  deps: SettingsPreviewDeps,
+  profiles: Profiles,
+  answers: DirectoryAnswers | null,
 ): SlicedWork<string[]> {
-  const kept = enabledListeners(next.listeners);
-  const lost = new Map(
-    enabledListeners(before.listeners)
-      .filter((old) => !kept.some(({ kind, port }) => kind === old.kind && port === old.port))
-      .map(({ name, port }) => [name, { port, clients: new Affected() }]),
-  );
-  if (lost.size === 0) return [];
-  for (const { identity, listener } of connections.connected()) {
-    if (identity !== null) lost.get(listener.name)?.clients.add(clientText(identity));
-    yield;
-  }
-  return [...lost].flatMap(([name, { port, clients }]) =>
-    clients.texts('connected client', `will no longer reach listeners.${name} at the port ${port}`),
-  );
+  const [{ access }, { before, next }] = [deps, profiles];
+  const concernsQueues = differs(profiles, (one) => [
+    ...[
+      one.queues,
+      one.queueSettings,
+      one.virtualTopics,
+      one.autoQueues,
+      one.durableSubscriptions,
+      one.forwards,
+    ],
+    ...[one.mqtt.queueMessagesMax, one.mqtt.queueSizeMax],
+  ]);
+  const queues = concernsQueues ? yield* queuesWith(deps, next) : null;
+  const { losses = [], refusals = [] } = queues === null ? {} : yield* queueEffects(deps, queues);
+  const after = access.alternative({
+    ...(queues && { queues: () => queues }),
+    ...(answers && { directory: directoryView(deps, answers, next.ldap) }),
+  });
+  const concernsAccess = answers !== null || ((queues?.topicsVersion ?? 0) > 0 && access.mayDeny);
+  return [
+    ...losses,
+    ...refusals,
+    ...(yield* backlogEffects(deps, before, next)),
+    ...(concernsAccess ? yield* clientEffects(deps, { before: access, after: [after] }) : []),
+    ...(answers === null ? [] : yield* directoryEffects(deps, answers, profiles)),
+    ...(yield* surplusEffects(
+      deps,
+      [before.mqtt.connectionsMax, next.mqtt.connectionsMax],
+      'mqtt.connectionsMax',
+    )),
+    ...(yield* mqttEffects(deps, profiles)),
+    ...(yield* limitEffects(deps, profiles)),
+  ];
 }
 
-function* connectionEffects(
-  { connections }: SettingsPreviewDeps,
-  before: Profile,
-  { mqtt, ldap }: Profile,
-): SlicedWork<string[]> {
-  const endsDirectory = before.ldap.servers.length > 0 && ldap.servers.length === 0;
-  if (!endsDirectory && isDeepStrictEqual(before.mqtt, mqtt)) return [];
-  const isTooLong = (topic: string, limits: Profile['mqtt']): boolean =>
-    Buffer.byteLength(topic) > limits.topicSizeMax || topic.split('/').length > limits.topicLevelsMax;
-  const [accounts, surplus, topics, subscribers] = [
-    new Affected(),
-    new Affected(),
-    new Affected(),
-    new Affected(),
+/** These settings need a restart. */
+function* accessEffects(deps: SettingsPreviewDeps, profiles: Profiles): SlicedWork<string[]> {
+  const partOf = (one: Profile) => [
+    one.access,
+    one.virtualTopics,
+    dottedPrefixesOf(one),
+    one.tls.clientCertificates,
+    one.listeners.more,
   ];
-  let count = 0;
-  for (const { identity, session, traffic } of connections.connected()) {
-    yield 1 + (session?.subscriptions.size ?? 0);
-    if (identity === null) continue;
-    const name = clientText(identity);
-    if (endsDirectory && identity.loginMethod.kind === 'directory') accounts.add(name);
-    count += 1;
-    if (count > mqtt.connectionsMax && mqtt.connectionsMax < before.mqtt.connectionsMax) surplus.add(name);
-    const filters = Array.from(session?.subscriptions.values() ?? [], ({ filter }) => filter);
-    const used = [...filters, ...Array.from(traffic.addresses.all(), ({ address }) => address)];
-    if (used.some((topic) => isTooLong(topic, mqtt) && !isTooLong(topic, before.mqtt))) topics.add(name);
-    if (filters.length > mqtt.subscriptionsMax && mqtt.subscriptionsMax < before.mqtt.subscriptionsMax)
-      subscribers.add(name);
-  }
-  return [
-    ...accounts.texts('client', 'of the directory will be disconnected'),
-    ...surplus.texts(
-      'connected client',
-      'above mqtt.connectionsMax will find no place after a reconnection, for example',
-    ),
-    ...topics.texts('connected client', 'will be refused topics in use that are too long for the new limits'),
-    ...subscribers.texts('connected client', 'will be refused subscriptions above mqtt.subscriptionsMax'),
+  if (!differs(profiles, partOf)) return [];
+  const accessOf = (one: Profile): AccessController =>
+    deps.access.alternative({
+      options: one.access,
+      virtualTopicOf: virtualTopicsFrom(one.virtualTopics),
+      dottedPrefixes: dottedPrefixesOf(one),
+    });
+  const [before, had, has] = [
+    accessOf(profiles.before),
+    originsWith(profiles.before),
+    originsWith(profiles.next),
   ];
+  return yield* clientEffects(deps, {
+    before,
+    after: [accessOf(profiles.next)],
+    originOf: (connection, access) => (access === before ? had : has)(connection),
+  });
 }
 
 function* delaysOf(
-  { connections }: SettingsPreviewDeps,
+  { connections, isCurrent }: SettingsPreviewDeps,
   before: Profile,
   next: Profile,
-  isCurrent: boolean,
 ): SlicedWork<string[]> {
   // The last release has no operation that changes the limits of a connected client's session.
   const keys = [...PER_CONNECTION, ...(isCurrent ? [] : QUEUE_LIMITS)]

@@ -8,8 +8,8 @@
  *
  * apply-pair.ts plans the parts for a file that was edited, and edit-pair.ts those for values that were typed.
  */
-import { errorText, SERVERS, type ServerName } from '../../base/index.ts';
-import { hostsMayOverlap, type ProfileChange, type ProfileDraft } from '../../profile/index.ts';
+import { errorText, noPreviewInLastRelease, SERVERS, type ServerName } from '../../base/index.ts';
+import { effectOfKey, hostsMayOverlap, type ProfileChange, type ProfileDraft } from '../../profile/index.ts';
 import type { PlannedChange } from './apply-draft.ts';
 import { applyError } from './apply-errors.ts';
 import type { ApplyPart, Inspection } from './apply-plan.ts';
@@ -68,6 +68,8 @@ export type PairRoles = Readonly<{
   me: ServerName;
   /** The server that accepts clients, as far as is known. */
   active: () => ServerName;
+  /** True if the other server has the last release. */
+  hasOlderPeer?: () => boolean;
 }>;
 
 export type Member = Readonly<{
@@ -131,16 +133,24 @@ export async function commit(
   return checked.map((one, n) => ({ ...one, notes: notes[n] ?? [] }));
 }
 
+/** Returns the warning for changes of these keys on an active server of the last release, if they need a preview. */
+export const unpreviewed = (paths: readonly (readonly string[])[]): string[] =>
+  paths.some((path) => effectOfKey(path) !== null) ? [noPreviewInLastRelease()] : [];
+
 export function reportOf(pair: PairRoles, checked: readonly Checked[]): ChangeReport {
   const ordered = standbyFirst(pair, checked);
   // Only the active server knows who is connected.
   const previewing = ordered.findLast(({ preview }) => preview !== undefined);
   const { effects = [], warnings = [], delays = [] } = previewing?.preview ?? {};
+  const older = checked.find(
+    ({ server }) => server === pair.active() && server !== pair.me && pair.hasOlderPeer?.(),
+  );
+  const unknown = unpreviewed(older?.changes.map(({ path }) => path) ?? []);
   const withServer = (textsOf: (one: Checked) => readonly string[]): string[] =>
     checked.flatMap((one) => textsOf(one).map((text) => `${one.server}: ${text}`));
   return {
     changes: mergedChanges(checked),
-    warnings: [...withServer((one) => one.warnings), ...warnings, ...effects],
+    warnings: [...withServer((one) => one.warnings), ...unknown, ...warnings, ...effects],
     effects,
     notes: withServer((one) => one.notes ?? []),
     outcomes: SERVERS.map((server) =>

@@ -141,9 +141,13 @@ export class LocalApply {
       .filter((name) => profile.forwards[name]?.enabled)
       .filter((name) => draft.changes.some(({ path }) => path[0] === 'forwards' && path[1] === name))
       .map((name) => this.#forwardWarnings(profile, name));
+    const checked = await this.#checkedPart(draft, caller);
+    // The last release shows only the warnings.
+    const { warnings = [], effects = [] } =
+      caller === 'peer' && settings.hasOlderPeer ? (checked.preview ?? {}) : {};
     return {
-      ...(await this.#checkedPart(draft, caller)),
-      warnings: [...draft.warnings, ...(await Promise.all(tries)).flat()],
+      ...checked,
+      warnings: [...draft.warnings, ...(await Promise.all(tries)).flat(), ...warnings, ...effects],
     };
   }
 

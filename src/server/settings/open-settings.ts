@@ -87,6 +87,7 @@ export function openSettings(deps: SettingsDeps): OpenSettings {
     me,
     setWitnessKeys: deps.setWitnessKeys,
     active: () => (isActive() ? me : otherServer(me)),
+    hasOlderPeer: () => settings.hasOlderPeer,
     // Both server names are present.
     steps: { [me]: local.steps('self'), [otherServer(me)]: peerSteps(deps) } as ApplyPair['steps'],
   };

@@ -6,11 +6,13 @@ import type { Endpoints } from '../../server/index.ts';
 import { post } from '../api.ts';
 import { CommandButton } from '../components/index.ts';
 import type { ResponseTo } from '../responses.ts';
-import { CHECKING, PreviewNote, previewOf, type Preview } from './change-preview.tsx';
+import { CHECKING, IN_LAST_RELEASE, PreviewNote, previewOf, type Preview } from './change-preview.tsx';
 
 type Change = ApiRequestBody<Endpoints['POST /access']['requestSchema']>;
 type Props = Omit<ComponentProps<typeof CommandButton>, 'run' | 'why'> &
   Readonly<{ change: Change; changed?: (report: ResponseTo<'POST /access'>) => void }>;
+
+const needsReading = (preview: Preview): boolean => preview.effects.length > 0 || preview === IN_LAST_RELEASE;
 
 /** A form is previewed when it is sent, and must be sent again if it has effects. Other dialogs show them at once. */
 export function AccessButton({ change, changed, opened, act, children, ...rest }: Props): JSX.Element {
@@ -24,14 +26,14 @@ export function AccessButton({ change, changed, opened, act, children, ...rest }
     return preview;
   };
   const run = async (): Promise<Readonly<{ kind: string; why?: string }>> => {
-    if (shown === null && (await load()).effects.length > 0)
+    if (shown === null && needsReading(await load()))
       return { kind: 'refused', why: 'nothing was changed yet. Confirm the change, or cancel it' };
     const report = await post('/access', change);
     changed?.(report);
     return report;
   };
   const isForm = rest.isForm === true;
-  const hasEffects = shown !== null && shown.effects.length > 0;
+  const hasEffects = shown !== null && needsReading(shown);
   return (
     <CommandButton
       {...rest}

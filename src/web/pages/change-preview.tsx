@@ -1,6 +1,7 @@
 /** Shows in a dialog whom a change of settings, rules or users would cut off, and which messages it would remove. */
 import type { JSX } from 'preact';
-import { errorText } from '../../base/index.ts';
+import { errorText, noPreviewInLastRelease, noPreviewText } from '../../base/index.ts';
+import { ApiError } from '../api.ts';
 import { asSentence } from '../format.ts';
 
 export type Preview = Readonly<Record<'effects' | 'warnings', readonly string[]>>;
@@ -9,6 +10,7 @@ type Response =
   | Readonly<{ kind: 'refused' | 'failed'; why: string }>;
 
 const PREVIEW_MS_MAX = 8_000;
+export const IN_LAST_RELEASE: Preview = { effects: [], warnings: [noPreviewInLastRelease()] };
 export const CHECKING = 'Checking the effects …';
 
 /** Never rejects and ends in time, because a preview that fails must not block the change. */
@@ -17,9 +19,13 @@ export async function previewOf(request: Promise<Response>): Promise<Preview> {
   const late = new Promise<Response>((resolve) =>
     setTimeout(() => resolve(failed('the server has not answered in time')), PREVIEW_MS_MAX),
   );
-  const found = await Promise.race([request.catch((error: unknown) => failed(errorText(error))), late]);
+  const answered = request.catch((error: unknown) =>
+    error instanceof ApiError && error.code === 'LS_ADMIN_OLD' ? null : failed(errorText(error)),
+  );
+  const found = await Promise.race([answered, late]);
+  if (found === null) return IN_LAST_RELEASE;
   if (found.kind !== 'done')
-    return { effects: [], warnings: [`it is not known whom this change cuts off: ${found.why}`] };
+    return { effects: [], warnings: [noPreviewText(`the preview failed (${found.why})`)] };
   // A server of the last release sends neither.
   const sent: Partial<Preview> = found;
   const { effects = [], warnings = [] } = sent;

@@ -56,6 +56,7 @@ export class EndpointHarness {
       dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
       settings: { differs: () => false },
+      access: { mayDeny: false },
       guard: { failures: [] },
       readiness: { whyUnready: () => new Map() },
       amqp: { size: 0, clients: () => [], clientsOf: () => [] },

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { required, runToCompletion } from '../../../src/base/index.ts';
 import { queueText } from '../../../src/core/verdict/index.ts';
 import { automaticQueue } from '../../../src/runtime/queues/client-queues.ts';
-import { queueEffects, takenOverQueues } from '../../../src/server/preview/backlog-effects.ts';
+import { takenOverQueues } from '../../../src/server/preview/backlog-effects.ts';
+import { queueEffects, queuesWith } from '../../../src/server/preview/queue-effects.ts';
 import { queueOperator, TERMS } from './queue-operator.ts';
 
 const set = (settings: object, more = {}) => ({ type: 'set', name: 'q', settings, ...more }) as const;
@@ -89,7 +90,8 @@ test('`set`, `pause` and an apply say how many messages would be dropped, and a 
   const warnings = [expect.stringMatching(/"q".* will drop 3 of its 5 messages/)];
   const next = { ...profile, queueSettings: { '*': { messagesMax: 3 } } };
   const server = { broker, resolver };
-  expect(runToCompletion(queueEffects(server as never, next as never))).toEqual(warnings);
+  const queues = runToCompletion(queuesWith(server, next as never));
+  expect(runToCompletion(queueEffects(server, queues)).losses).toEqual(warnings);
   expect(await command(set({ messagesMax: 3 }, { dryRun: true }))).toMatchObject({ warnings });
   expect(await command({ type: 'pause', name: 'q', dryRun: true })).toMatchObject({
     warnings: [expect.stringContaining('space for 999,995 more messages')],
@@ -107,4 +109,13 @@ test('ActiveMQ.DLQ is a doubtful name only if no setting sends dead letters ther
   profile.queueSettings = { '*': { deadLetterQueue: 'ActiveMQ.DLQ' } };
   const changed = await command({ ...create, type: 'set', settings: { messagesMax: 5 } });
   expect([changed.kind, changed.warnings ?? []]).toEqual(['done', []]);
+});
+
+test('`set` names the topics that a queue would no longer collect, before the change and after it', async () => {
+  const { command } = await queueOperator();
+  await command({ type: 'create', name: 'q', settings: { from: ['a/#', 'b'] } });
+  for (const dryRun of [true, false])
+    expect(await command(set({ from: ['b'] }, { dryRun }))).toMatchObject({
+      warnings: [expect.stringMatching(/no new messages .*: "q" \("a\/#"\)$/)],
+    });
 });

@@ -28,3 +28,36 @@ test('a queue shows only its own, and the dead-letter queue is listed once that 
   await command({ type: 'delete', name: 'orders' });
   expect(await list()).toMatchObject({ queues: [{ name: 'DLQ.orders', messages: 2 }, { name: 'refunds' }] });
 });
+
+/** Each queue has two dead letters in ALL, in turns. */
+async function withOneForAll() {
+  const operator = await queueOperator();
+  const settings = { deadLetterQueue: 'ALL', messagesMax: 2 };
+  for (const name of ['a', 'b']) await operator.command({ type: 'create', name, settings });
+  for (const number of [0, 1])
+    for (const name of ['a', 'b']) {
+      operator.send(name, [`${name}${number}`]);
+      operator.fail(name, number);
+    }
+  return operator;
+}
+
+test('a full queue keeps only its own dead letters from returning, and is named', async () => {
+  const { command, send, waitingIn } = await withOneForAll();
+  send('a', ['x', 'y']);
+  expect(await command({ type: 'return', name: 'ALL' })).toMatchObject({
+    messages: 2,
+    isFull: true,
+    fullQueues: ['a'],
+  });
+  expect([waitingIn('ALL'), waitingIn('b')]).toEqual([
+    ['a0', 'a1'],
+    ['b0', 'b1'],
+  ]);
+});
+
+test("a purge of a queue's dead letters finds them among those of others", async () => {
+  const { command, waitingIn } = await withOneForAll();
+  expect(await command({ type: 'purge', name: 'a', deadLetters: true })).toMatchObject({ messages: 2 });
+  expect(waitingIn('ALL')).toEqual(['b0', 'b1']);
+});

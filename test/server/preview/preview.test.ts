@@ -4,15 +4,21 @@ import type { Rule } from '../../../src/core/access/index.ts';
 import { forwardQueues } from '../../../src/features/forwards/runtime/index.ts';
 import { loadProfile, type Profile } from '../../../src/profile/index.ts';
 import { UserRemoval } from '../../../src/server/clients/user-removal.ts';
+import { runToCompletion } from '../../../src/base/index.ts';
+import { limitEffects } from '../../../src/server/preview/limit-effects.ts';
+import { listenerEffects } from '../../../src/server/preview/listener-effects.ts';
+import { ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
 import { runPreview } from '../../../src/server/preview/bounded.ts';
 import {
   previewAccess,
   previewSettings,
   type PlannedAccessChange,
 } from '../../../src/server/preview/index.ts';
-import { access, guarded, user } from '../../runtime/connections/amqp/guarded-pair.ts';
+import { access, guarded, loggedIn, user } from '../../runtime/connections/amqp/guarded-pair.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
 import { open, publish, subscribe } from '../../support/memory/broker-harness.ts';
+import { frame, StompClient } from '../../support/memory/stomp-client.ts';
+import { profileQueues } from '../../../src/runtime/queues/index.ts';
 import { OpenWireClient } from '../../support/memory/openwire-client.ts';
 import { plainSubscription } from '../../../src/core/broker/index.ts';
 
@@ -177,6 +183,31 @@ const profileWith = (...sets: string[]): Promise<Profile> =>
     text: 'server: primary\npair: { name: a, secret: a-secret-of-the-tests-0123456789 }\npeer: { host: 127.0.0.1 }\nlock: { kind: witness, at: 127.0.0.1 }\nstore: { path: store }\n',
   });
 
+/** `running`: if settings wait for a restart. */
+function settingsPreview(pair: AmqpPair, before: Profile, next: Profile, running = before) {
+  const { broker, connections, amqp, access: controller, resolver, destinations } = pair.server;
+  const deps = {
+    ...{ broker, connections, amqp, access: controller, resolver, destinations },
+    ...{ clock: pair.clock, isCurrent: true, certificates: new Map() },
+    connectionsMaxOf: ({ memory }: Profile) => (memory.sizeMax === 0 ? 20_000 : 1),
+  };
+  return settled(pair, previewSettings(deps, { running, before, next }));
+}
+
+/** Each case has the settings in addition to `base`, and its effects. */
+async function expectEffects(
+  pair: AmqpPair,
+  base: string[],
+  cases: readonly (readonly [string, ...RegExp[]])[],
+) {
+  const before = await profileWith(...base);
+  for (const [set, ...effects] of cases)
+    expect(await settingsPreview(pair, before, await profileWith(...base, set)), set).toMatchObject({
+      effects: effects.map((one) => expect.stringMatching(one)),
+      warnings: [],
+    });
+}
+
 test('settings: messages that are dropped or expire, publishers that are refused, and clients that are locked out', async () => {
   const pair = await AmqpPair.start();
   await pair.client('screen').connect();
@@ -190,7 +221,7 @@ test('settings: messages that are dropped or expire, publishers that are refused
   });
   const previewOf = async (...sets: string[]) => {
     const [before, next] = [await profileWith(), await profileWith(...sets)];
-    return settled(pair, previewSettings(pair.server, { clock: pair.clock, isCurrent: true }, before, next));
+    return settingsPreview(pair, before, next);
   };
   const cases: [string[], RegExp][] = [
     [
@@ -249,17 +280,163 @@ test("settings: a forward's new limits drop old or new messages, or refuse publi
     [['messagesMax=3', 'full=dropOldest'], [/will drop 1 of its 3 messages/]],
   ];
   for (const [limits, effects] of cases) {
-    const preview = previewSettings(
-      pair.server,
-      { clock: pair.clock, isCurrent: true },
-      before,
-      await withLimits(...limits),
-    );
-    expect(await settled(pair, preview), limits.join()).toMatchObject({
+    expect(await settingsPreview(pair, before, await withLimits(...limits)), limits.join()).toMatchObject({
       effects: effects.map((one) => expect.stringMatching(one)),
       warnings: [],
     });
   }
+});
+
+test('settings: a change that waits for a restart is undone without a warning, and changed again with a true one', async () => {
+  const pair = await AmqpPair.start();
+  await pair.client('screen').connect();
+  const running = await profileWith();
+  const [waiting, other] = [
+    await profileWith('listeners.mqtt.port=1999'),
+    await profileWith('listeners.mqtt.port=2000'),
+  ];
+  expect((await settingsPreview(pair, waiting, running, running)).effects).toEqual([]);
+  expect((await settingsPreview(pair, waiting, other, running)).effects).toEqual([
+    expect.stringContaining('port 1883'),
+  ]);
+  const unrelated = await profileWith('listeners.mqtt.port=1999', 'log.level=debug');
+  expect((await settingsPreview(pair, waiting, unrelated, running)).effects).toEqual([]);
+});
+
+test('settings: queues and forwards that lose topics or expired messages, and consumers that lose a queue', async () => {
+  const pair = await guarded();
+  const base = [
+    ...[
+      'queues.orders.from=[shop/#, till/1]',
+      'queues.orders.whenExpired=deadLetter',
+      'queues.other.from=secret',
+    ],
+    ...['forwards.db.from=[shop/#, hall]', 'forwards.db.to=http://127.0.0.1'],
+  ];
+  const profile = await profileWith(...base);
+  void pair.server.setQueues(profileQueues(profile));
+  await pair.commit(
+    ...forwardQueues(profile.forwards).map((queue) => ({ type: 'declareQueue', ...queue }) as const),
+    ...[rule('*', '#'), rule('*', '$queue/#'), rule('ann', 'secret', { effect: 'deny' })].map((one) =>
+      access(adding(one)),
+    ),
+  );
+  const now = pair.server.connections.now();
+  await pair.commit(
+    ...[now + 1e6, null].map((expiresAt) => publish('shop/1', 'x', { arrivedAt: now, expiresAt })),
+  );
+  const ann = await OpenWireClient.connect(pair, as('ann'));
+  expect(await ann.consume('orders')).toBe('ok');
+  const loses = /will lose producers or consumers: "ann-app" of user "ann" \("orders"\)$/;
+  await expectEffects(pair, base, [
+    ['queues.orders.from=[shop/#, till/+]'],
+    ['queues.orders.from=[shop/1, till/#]', /^1 queue will get no new messages .*: "orders" \("shop\/#"\)$/],
+    ['queues.orders.from=[shop/#, till/1, secret]', loses],
+    ['queues.other.deadLetterQueue=orders', loses],
+    [
+      'queues.orders.whenExpired=drop',
+      /^1 queue will drop the messages that have an expiry.*: "orders" \(1 of 2\)$/,
+    ],
+    ['queues.orders.timeToLive=1 s'],
+    ['forwards.db.from=shop/#', /^1 forward will get no new messages .*: "db" \("hall"\)$/],
+    ['forwards.db.expired=drop', /^1 forward will drop the messages that have an expiry.*: "db" \(1 of 2\)$/],
+    ['forwards.db.to=mqtt://127.0.0.1', /^1 forward will drop the messages that have an expiry/],
+    ['forwards.db.expired=send'],
+    ['forwards.db.enabled=false'],
+  ]);
+  void pair.server.setQueues(
+    profileQueues(await profileWith(...base, 'queues.other.deadLetterQueue=orders')),
+  );
+  await pair.run(1_000);
+  expect(ann.errors).toContain('collects');
+});
+
+test('settings: AMQP, OpenWire and STOMP clients that do what would be refused', async () => {
+  const pair = await guarded({ xaRecoveryUsers: ['bob'] }, { anonymous: 'allow' });
+  const ann = await loggedIn(pair, 'ann');
+  await ann.receiver('topic://plant/+');
+  await ann.receiver('topic://prices');
+  await ann.receiver(null, { isDynamic: true });
+  await OpenWireClient.connect(pair, as('bob'));
+  const script = await StompClient.connect(pair, 'accept-version:1.2|client-id:script');
+  const send = frame('SEND|destination:orders|transaction:t', 'x'.repeat(3_000));
+  await script.send(frame('BEGIN|transaction:t'), send, send, frame('COMMIT|transaction:t'));
+  await expectEffects(
+    pair,
+    ['amqp.xaRecoveryUsers=bob'],
+    [
+      [
+        'amqp.plainWithoutTls=deny',
+        /^after the restart, 2 connected clients .* password without TLS: "ann".*"bob-app"/,
+      ],
+      [
+        'amqp.saslMechanisms=SCRAM-SHA-256',
+        /1 connected client will have to log in with SCRAM-SHA-256.*: "ann"/,
+      ],
+      ['amqp.saslMechanisms=PLAIN'],
+      ['amqp.plainAddress=topic', /1 connected client will use a topic .*: "script"$/],
+      ['amqp.topicNames=activemq', /1 connected client will no longer reach .*: "ann" .*\("plant\/\+"\)$/],
+      ['amqp.messageSizeMax=2 KiB', /1 connected client will be refused messages .*: "script" \(2.9 KiB\)$/],
+      ['amqp.messageSizeMax=4 KiB'],
+      ['amqp.transactionSizeMax=4 KiB', /refused transactions .*: "script"/],
+      ['amqp.transactionMessagesMax=1', /refused transactions .*: "script" \(2\)$/],
+      ['amqp.transactionMessagesMax=2'],
+      ['amqp.linksMax=2', /amqp.linksMax may be refused some: "ann" .*\(3\)$/],
+      ['amqp.xaRecoveryUsers=ann', /XA branches of other users: "bob-app"/],
+      ['mqtt.subscriptionsMax=2', /^1 connected client will be refused subscriptions .*: "ann"/],
+      [
+        'autoQueues.temporaryMax=1',
+        /^autoQueues.temporaryMax will be reached, with 1 in use/,
+        /^1 user .*: "ann" \(1\)$/,
+      ],
+      ['autoQueues.countMax=1', /^autoQueues.countMax will be reached/],
+      ['autoQueues.countMax=5'],
+      [
+        'memory.sizeMax=128 MiB',
+        /^after the restart, 2 connected clients above the limit for memory.sizeMax/,
+      ],
+    ],
+  );
+});
+
+test('settings: temporary destinations that would need a rule', async () => {
+  const pair = await guarded();
+  await pair.commit(access(adding(rule('*', 'news'))));
+  await (await loggedIn(pair, 'ann')).receiver(null, { isDynamic: true });
+  await expectEffects(
+    pair,
+    [],
+    [['access.temporaryRights=rule', /will lose producers or consumers: "ann" .*"temp\//]],
+  );
+});
+
+test('settings: a floating address that goes, and memory for subscribers that is in use', async () => {
+  const server = new ConnectionHarness();
+  await server.connections.open();
+  const slow = server.connected('slow');
+  slow.send(subscribePacket(1, 't'));
+  server.proposals.commit();
+  for (let n = 0; n < 40; n += 1) server.proposals.propose(publish('t', 'x'.repeat(500_000)), null);
+  server.proposals.commit();
+  const before = await profileWith(
+    'addresses.site.address=10.0.0.10/24',
+    'addresses.site.interface=eth0',
+    'listeners.mqtt.host=0.0.0.0',
+  );
+  const next = await profileWith('mqtt.localQueuesSizeMax=16 MiB', 'listeners.mqtt.host=0.0.0.0');
+  const profiles = { running: before, before, next };
+  expect(runToCompletion(limitEffects(server, profiles))).toEqual([
+    expect.stringMatching(/localQueuesSizeMax will be exceeded.*: "slow" \(40 messages\)$/),
+  ]);
+  const connections = ['10.0.0.10', '10.0.0.1'].map((localAddress) => ({
+    ...{ listener: { name: 'mqtt' }, login: { origin: {} }, route: { localAddress } },
+    identity: { clientId: `at ${localAddress}`, user: null },
+  }));
+  expect(
+    runToCompletion(listenerEffects(connections, profiles, { running: new Map(), next: new Map() })),
+  ).toEqual([
+    '1 connected client will no longer reach listeners.mqtt at the address 10.0.0.10: "at 10.0.0.10"',
+  ]);
 });
 
 test('a preview that fails or does not end becomes a warning', async () => {

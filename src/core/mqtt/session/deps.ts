@@ -106,8 +106,8 @@ export type MqttSessionDeps = Readonly<{
   warn: Warn;
   /** Called for a message that is not published, if its client can't be told. */
   onDiscarded?: () => void;
-  /** Called when the client is disconnected because it may not publish to this topic. */
-  onDenied?: (topic: string) => void;
+  /** Called if `whenDenied` applies to a message for this topic. Unless that is dropped, the client is disconnected. */
+  onDenied?: (topic: string, isDropped: boolean) => void;
   /** Cache for packets that go to many clients; null: none. */
   publishCache: PublishCache | null;
 }>;

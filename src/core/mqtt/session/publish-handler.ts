@@ -292,12 +292,13 @@ export class PublishHandler {
   #rejectUnauthorized({ qos, packetId }: Publish, topic: string): SessionEffect {
     if (qos !== 0 && this.#client.writer.level === 5)
       return this.#reject(qos, packetId, REASON.notAuthorized);
-    if (qos === 0 || this.#deps.limits.whenDenied === 'drop') {
+    const isDropped = qos === 0 || this.#deps.limits.whenDenied === 'drop';
+    if (qos !== 0) this.#deps.onDenied?.(topic, isDropped);
+    if (isDropped) {
       this.#deps.onDiscarded?.();
       return qos === 0 ? { type: 'nothing' } : this.#reject(qos, packetId, REASON.success);
     }
     this.#isDenied = true;
-    this.#deps.onDenied?.(topic);
     return this.#reject(qos, packetId, 'denied');
   }
 

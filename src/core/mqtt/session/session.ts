@@ -74,6 +74,11 @@ export class MqttSession {
     return this.#client?.writer.level ?? null;
   }
 
+  /** True if the client has sent no client ID. */
+  get isIdAssigned(): boolean {
+    return this.#client?.isIdAssigned === true;
+  }
+
   /** Processes one packet. `now`: pair time. Throws `MqttViolation`. */
   step(sent: Packet, now: number): SessionEffect {
     assert(!this.mustWait, 'no packet is taken while a CONNECT waits');

@@ -44,7 +44,7 @@ export class TlsAcceptor {
 
   constructor(certificates: Certificates, handshakeMs: number, namesBySubject = false) {
     this.#certificates = certificates;
-    this.#nameOf = namesBySubject ? subjectOf : nameOf;
+    this.#nameOf = (secured) => certificateNameOf(secured, namesBySubject);
     this.#handshakeMs = handshakeMs;
   }
 
@@ -141,6 +141,9 @@ export class TlsAcceptor {
     return `sent a certificate (for ${JSON.stringify(name)}) that is not accepted: ${whyUntrusted(secured)}`;
   }
 }
+
+export const certificateNameOf = (secured: TLSSocket, isSubject: boolean): string | null =>
+  isSubject ? subjectOf(secured) : nameOf(secured);
 
 /** Null if the certificate has several names, because it is unclear which one counts. */
 function nameOf(secured: TLSSocket): string | null {

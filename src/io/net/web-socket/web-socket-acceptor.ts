@@ -24,7 +24,7 @@ const PROXY_FIELD = /^(?:forwarded|via|x-real-ip|x-forwarded-.+)$/;
 
 export type WebSocketEvents = Readonly<{
   /** The answer was written. The next bytes of the socket are frames. `isForwarded`: by an HTTP proxy. */
-  accepted: (isForwarded: boolean) => void;
+  accepted: (isForwarded: boolean, path: string) => void;
   /** The connection starts with a load balancer's header instead of a request. It is still open. */
   proxied: () => void;
   /** The client was sent an answer, and its connection is being closed. */
@@ -79,7 +79,7 @@ export class WebSocketAcceptor {
   #upgrade({ socket, method, url = '', headers }: IncomingMessage, head: Buffer): void {
     // An earlier request of this connection was refused.
     if (!socket.writable) return;
-    const [path] = url.split('?');
+    const [path = ''] = url.split('?');
     if (path !== this.#path && !acceptsAnyPath(this.#path))
       return this.#refuse(socket, '404 Not Found', `the path is ${this.#path}, not ${this.#shown(path)}`);
     const offered = (headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
@@ -103,7 +103,10 @@ export class WebSocketAcceptor {
     ];
     socket.write(`${answer.join('\r\n')}\r\n\r\n`);
     if (head.length > 0) socket.unshift(head);
-    this.#pending.get(socket)?.accepted(Object.keys(headers).some((name) => PROXY_FIELD.test(name)));
+    this.#pending.get(socket)?.accepted(
+      Object.keys(headers).some((name) => PROXY_FIELD.test(name)),
+      path,
+    );
   }
 
   /** Answers a request that is not a WebSocket's. It is not logged, because scanners and health checks send many. */
@@ -113,7 +116,7 @@ export class WebSocketAcceptor {
   }
 
   /** Makes text from strangers safe for a log line: short, and without control characters. */
-  #shown(path = ''): string {
+  #shown(path: string): string {
     return JSON.stringify(path.slice(0, 60));
   }
 

@@ -7,6 +7,7 @@ import { excessOf, isDeadLetterQueue, sourceQueueOf } from '../../../core/broker
 import {
   addressesIn,
   parseAddress,
+  splitAddress,
   temporaryDestination,
   type Destination,
   type DestinationKind,
@@ -70,6 +71,8 @@ export class Addressing {
   readonly naming: Naming;
   /** For the addresses inside a stored message. */
   readonly storedNaming: Naming;
+  /** True once `amqp.plainAddress` has decided the kind of an address. */
+  hasPlainAddress = false;
   readonly #isActiveMq: boolean;
   readonly #context: JmsContext;
   readonly #identity: ClientIdentity;
@@ -93,6 +96,7 @@ export class Addressing {
   ): Destination | Refusal {
     const lacking = this.#isActiveMq ? whyUnsupported(written) : null;
     if (lacking !== null) return lacking;
+    this.hasPlainAddress ||= hint === null && splitAddress(written).name === written;
     const destination = parseAddress(written, hint, use, this.naming);
     if ('why' in destination)
       return new Refusal(

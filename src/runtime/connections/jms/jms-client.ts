@@ -111,11 +111,14 @@ export class JmsClient {
     }
   }
 
-  /** The addresses of its links, except for temporary destinations, which have permissions of their own. */
-  *namedUses(): Iterable<Readonly<{ address: string; use: Link['use'] }>> {
-    for (const { node, use } of this.#links.keys())
-      if (node.destination !== null && temporaryQueueOf(node.destination) === null)
-        yield { address: node.destination.address, use };
+  /** The addresses of its links. Temporary destinations have permissions of their own. */
+  *uses(): Iterable<Readonly<{ address: string; use: Link['use']; isTemporary: boolean }>> {
+    for (const {
+      node: { destination },
+      use,
+    } of this.#links.keys())
+      if (destination !== null)
+        yield { address: destination.address, use, isTemporary: temporaryQueueOf(destination) !== null };
   }
 
   /** Number of messages that its consumers have not acknowledged. Visits every link. */

@@ -136,6 +136,8 @@ export class ClientTransaction {
       this.fail(
         (isTooLarge ? tooLarge : overLimit)(`its messages have too many bytes: ${limit}. Commit more often`),
       );
+    const { habits } = this.#client.connection.traffic;
+    habits.transactionBytes = Math.max(habits.transactionBytes, this.#bytes);
     return limit === null;
   }
 
@@ -244,7 +246,12 @@ export class ClientTransaction {
   #admit(isSend = false): boolean {
     const { amqp, clock } = this.#client.context;
     const max = amqp.transactionMessagesMax;
-    if (this.#work.size + this.#unsettled.length >= max)
+    const [{ habits }, count] = [
+      this.#client.connection.traffic,
+      this.#work.size + this.#unsettled.length + 1,
+    ];
+    habits.transactionMessages = Math.max(habits.transactionMessages, count);
+    if (count > max)
       this.fail(
         tooLarge(`it has too many messages: amqp.transactionMessagesMax is ${max}. Commit more often`),
       );

@@ -101,8 +101,14 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       admission: context.admission,
       whyNoMemory: context.whyNoMemory,
       onDiscarded: () => void (context.traffic.discarded += 1),
-      onDenied: (topic) =>
-        context.deniedPublishers.record(required(connection.identity, 'the identity of a publisher'), topic),
+      onDenied: (topic, isDropped) => {
+        connection.traffic.habits.deniedTopic = topic;
+        if (!isDropped)
+          context.deniedPublishers.record(
+            required(connection.identity, 'the identity of a publisher'),
+            topic,
+          );
+      },
       warn: (code, text) => context.warn(connection, { code, text }),
       publishCache,
     });
@@ -248,7 +254,11 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     this.#context.traffic.packetsIn += 1;
     if (this.#mustSubscribe && packet.type === 'subscribe') this.#removeLossMark();
     this.#readAt = this.#context.pairClock.now();
-    if (packet.type === 'publish') this.#connection.traffic.received(packet.payload.length, this.#readAt);
+    if (packet.type === 'publish') {
+      const { traffic } = this.#connection;
+      traffic.received(packet.payload.length, this.#readAt);
+      traffic.habits.published(packet);
+    }
     return this.#protocol.step(packet, this.#readAt);
   }
 
@@ -529,6 +539,9 @@ export class MqttHandler implements ProtocolHandler, Waiter {
       protocol: settings.level === 5 ? 'MQTT 5' : this.#decoder.isV31 ? 'MQTT 3.1' : 'MQTT 3.1.1',
       keepAliveSeconds: settings.keepAliveTimeoutMs / 1500,
     });
+    const { habits } = this.#connection.traffic;
+    habits.isIdAssigned = this.#protocol.isIdAssigned;
+    if (op.will !== null) habits.published(op.will);
     this.#reply(connack);
     this.#context.traffic.connects += 1;
     if (this.#connection.isOpen) this.#deliverer.begin();

@@ -76,11 +76,10 @@ export class Addresses {
       if (text.startsWith(prefix)) return { kind, name: text.slice(prefix.length) };
     const address = splitAddress(text);
     if (address.name !== text) return address;
-    return text.startsWith('/')
-      ? invalidAddress('the destination has an unknown prefix. Write /queue/NAME or /topic/NAME')
-      : {
-          kind: ROUTING.get(routing.trim().toUpperCase()) ?? this.#client.addressing.naming.plainAddress,
-          name: text,
-        };
+    if (text.startsWith('/'))
+      return invalidAddress('the destination has an unknown prefix. Write /queue/NAME or /topic/NAME');
+    const [{ addressing }, kind] = [this.#client, ROUTING.get(routing.trim().toUpperCase())];
+    addressing.hasPlainAddress ||= kind === undefined;
+    return { kind: kind ?? addressing.naming.plainAddress, name: text };
   }
 }

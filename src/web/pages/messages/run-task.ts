@@ -60,7 +60,10 @@ export async function runCommand<P extends CommandPath>(
   const first = await untilTakeover(post(path, body, { task: 'yes' }));
   if (first === null) throw new NoResponseError();
   const started = first as Readonly<{ kind: 'done'; task?: string }>; // A refusal has no task.
-  const isAtomic = 'type' in body && ['purge', 'delete', 'end'].includes(body.type);
+  const isAtomic =
+    'type' in body &&
+    ['purge', 'delete', 'end'].includes(body.type) &&
+    !('deadLetters' in body && body.deadLetters);
   const end = await followCommand(
     connectionOf(() => true),
     started,
