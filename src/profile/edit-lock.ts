@@ -7,7 +7,9 @@ import { CodedError, errorCode, nullIfMissing } from '../base/index.ts';
 import { profileErrors } from './errors.ts';
 
 /** A lock that its holder has not refreshed for this long is taken over. */
-export const EDIT_LOCK_STALE_MS = 10_000;
+const EDIT_LOCK_STALE_MS = 10_000;
+/** Outlasts the lock of a program that was killed. The library may date a lock up to a second ahead. */
+const WAIT_MS = EDIT_LOCK_STALE_MS + 2_000;
 const RETRY_MS = 100;
 
 class ProfileLockedError extends CodedError<'LS_PROFILE_LOCKED'> {
@@ -18,7 +20,7 @@ class ProfileLockedError extends CodedError<'LS_PROFILE_LOCKED'> {
 export async function withEditLock<T>(
   path: string,
   edit: (file: string) => Promise<T>,
-  waitMs = 3_000,
+  waitMs = WAIT_MS,
 ): Promise<T> {
   // The library installs handlers for signals when it is loaded, which a server's own process must not get.
   const { default: lockfile } = await import('proper-lockfile');

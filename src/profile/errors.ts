@@ -55,7 +55,7 @@ export const profileErrors = {
   LS_PROFILE_CHANGED: (file: string) =>
     `${file} was not changed: somebody else has saved it since you read it. Compare the values, then save again`,
   LS_PROFILE_LOCKED: (file: string, expires = true) =>
-    `${file} was not changed, because another program is editing it and has the lock ${file}.lock. Try again. If that program has ended, ${expires ? 'its lock expires after 10 s' : 'delete the lock, which is not an empty directory and so does not expire'}`,
+    `${file} was not changed, because another program is editing it and has the lock ${file}.lock. Try again when it has finished${expires ? '' : '. If it has ended, delete the lock, which is not an empty directory and so does not expire'}`,
   LS_PROFILE_WRITE: (file: string, why: string) =>
     `${file} can't be written (${why}). The user that runs the server must own the file and its directory`,
   LS_PROFILE_BOTH: (other: string, keys: string, why: string) =>

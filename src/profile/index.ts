@@ -73,7 +73,7 @@ export { nearestKey } from './describe-option.ts';
 export { profileKeys, profileKeysOf, profileOptions, type Profile, type ProfileKey } from './sections.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';
-export { EDIT_LOCK_STALE_MS, withEditLock } from './edit-lock.ts';
+export { withEditLock } from './edit-lock.ts';
 export { environmentHeader, environmentPathsIn } from './environment-header.ts';
 export { digestOf, isShared, leafChanges, leavesOf, type Leaf } from './leaves.ts';
 export { allChanges, settingChanges, type SettingChange } from './setting-changes.ts';

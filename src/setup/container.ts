@@ -19,7 +19,6 @@ import {
 } from '../base/index.ts';
 import { witnessKey, isWitnessKey, type WitnessKeys } from '../io/witness-client/index.ts';
 import {
-  EDIT_LOCK_STALE_MS,
   environmentHeader,
   environmentPathsIn,
   withEditLock,
@@ -87,9 +86,7 @@ export async function writeProfilesFrom(
   const write = async (): Promise<void> =>
     overwriteFiles(await Promise.all(SERVERS.map((server) => updated(pathOf(server), wanted[server]))));
   for (const server of SERVERS) await mkdir(dirname(pathOf(server)), { recursive: true, mode: 0o750 });
-  // A container that was killed during an edit has left its lock.
-  const waitMs = 2 * EDIT_LOCK_STALE_MS;
-  await withEditLock(pathOf('primary'), () => withEditLock(pathOf('secondary'), write, waitMs), waitMs);
+  await withEditLock(pathOf('primary'), () => withEditLock(pathOf('secondary'), write));
   return variables.warnings;
 }
 

@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { once } from 'node:events';
-import { chmod, mkdir, readdir, rm, rmdir, utimes, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -369,20 +369,21 @@ test.each([
   expect(JSON.stringify(await pair.plan('primary'))).toContain(remedy);
 });
 
-test("a script's lock keeps both servers unchanged, and the lock of a crash expires", async () => {
+test("a script's lock keeps both servers unchanged, and a change waits for the lock of a crash to expire", async () => {
   const pair = await ApplyHarness.start();
   await pair.edit('primary', QUEUE);
   const lock = `${pair.path('secondary')}.lock`;
-  await mkdir(lock);
-  expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_LOCKED' });
+  await withEditLock(pair.path('secondary'), async () =>
+    expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_LOCKED' }),
+  );
   expect(queuesOf(pair)).toEqual([[], []]);
-  await utimes(lock, 1, 1);
+  await mkdir(lock);
   expect(await pair.apply('primary')).toMatchObject({ kind: 'done' });
   await expect(rmdir(lock)).rejects.toMatchObject({ code: 'ENOENT' });
   await withEditLock(pair.path('secondary'), () =>
     expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }),
   );
-});
+}, 60_000);
 
 test('if the second file can not be written, the first has its former text again', async () => {
   const pair = await ApplyHarness.start();

@@ -45,7 +45,7 @@ test('a lock from the future starts to expire, and the error says if a lock neve
   const edit = () => withEditLock(file, async () => undefined, 0);
   await mkdir(lock);
   await utimes(lock, 4e9, 4e9);
-  await expect(edit()).rejects.toThrow('expires after 10 s');
+  await expect(edit()).rejects.toThrow(/Try again when it has finished$/);
   expect((await stat(lock)).mtimeMs).toBeLessThan(Date.now() + 1);
   await writeFile(join(lock, 'pid'), '1');
   await utimes(lock, 1, 1);
