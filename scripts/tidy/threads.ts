@@ -15,7 +15,7 @@ const THREAD_POOL_USERS: readonly string[] = [
   'src/io/side-process/',
   // These are read before the server runs.
   'src/profile/',
-  'src/rescue/read-archive.ts',
+  'src/rescue/read-backup.ts',
   // Kernel tables, which never block.
   'src/io/net/port-table.ts',
   'src/io/system/open-files.ts',

@@ -163,7 +163,7 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
 
   /**
    * Returns a copy of the store, which the caller must read to its end. Fails if the connection breaks off; see
-   * src/rescue/archive.ts.
+   * src/rescue/backup-format.ts.
    */
   async backup(): Promise<IncomingMessage> {
     const spec = { method: 'POST', path: '/backup', timeoutMs: COMMAND_MS_MAX, isLong: true };

@@ -8,8 +8,8 @@ import { tailNoteLine } from '../core/replication/index.ts';
 import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
-import type { BackupHead } from './archive.ts';
-import { checkBackup, readArchive } from './read-archive.ts';
+import type { BackupHead } from './backup-format.ts';
+import { checkBackup, readBackup } from './read-backup.ts';
 import { RescueError, rescueErrors } from './errors.ts';
 import { writeRestoreNote } from './restore-note.ts';
 
@@ -55,7 +55,7 @@ export async function restoreBackup({
     const next = await root.begin(head.origin, head.pairId);
     try {
       if (!covers(next.uses, head.uses)) await next.saveUses(head.uses);
-      await readArchive(file, (chunk) => next.state.install(chunk));
+      await readBackup(file, (chunk) => next.state.install(chunk));
       await next.state.finishInstall(head.origin.last.seq);
       await next.saveIdentity({ ...next.identity, isComplete: true, recordSeen: null });
       await writeRestoreNote(path, {

@@ -10,7 +10,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { AdminClient, AdminError } from '../../src/admin/index.ts';
 import { createProgram } from '../../src/cli/commands.ts';
 import { exitCodeOf } from '../../src/cli/errors.ts';
-import { archiveOf, type BackupHead } from '../../src/rescue/archive.ts';
+import { backupOf, type BackupHead } from '../../src/rescue/backup-format.ts';
 import { active, passive } from '../support/samples/server-status.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
@@ -109,7 +109,7 @@ test('a backup from a server that is not in sync fails, and replaces no earlier 
   const from = (state: string, at: number) =>
     run(['backup', '--output', file], {
       status: () => ({ ...passive, state }),
-      backup: () => archiveOf({ ...head, at } as unknown as BackupHead, Readable.from([])),
+      backup: () => backupOf({ ...head, at } as unknown as BackupHead, Readable.from([])),
     });
   expect(await from('PASSIVE', 1)).toEqual(result(0, /contains all messages/));
   const good = await readFile(file);

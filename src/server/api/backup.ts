@@ -1,7 +1,7 @@
 /** Returns a consistent copy of the store with everything acknowledged so far, without interrupting clients. */
 import { paced } from '../../io/backchannel/index.ts';
 import { version } from '../../profile/index.ts';
-import { archiveOf } from '../../rescue/index.ts';
+import { backupOf } from '../../rescue/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 
 export const backupEndpoint = endpoint({
@@ -21,7 +21,7 @@ export const backupEndpoint = endpoint({
       pairId,
       origin: { ...origin, epochs: [...origin.epochs] },
     };
-    const bytes = archiveOf(head, chunks);
+    const bytes = backupOf(head, chunks);
     // On its way to another machine, the copy may share the line with the backchannel.
     return { bytes: isLocal || pair.peerHello === null ? bytes : paced(bytes, openLineProbe()), close };
   },

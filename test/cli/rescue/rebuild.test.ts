@@ -9,16 +9,16 @@ import { collectMachineFiles } from '../../../src/cli/rescue/collect-files.ts';
 import { addRebuildCommand } from '../../../src/cli/rescue/rebuild.ts';
 import { profileOf } from '../../../src/cli/target-options.ts';
 import { newAuthority, serverCertificate } from '../../../src/io/certificates/index.ts';
-import type { BackupHead } from '../../../src/rescue/archive.ts';
-import { checkBackup } from '../../../src/rescue/read-archive.ts';
-import { archiveOf, withMachineFiles } from '../../../src/rescue/index.ts';
+import type { BackupHead } from '../../../src/rescue/backup-format.ts';
+import { checkBackup } from '../../../src/rescue/read-backup.ts';
+import { backupOf, withMachineFiles } from '../../../src/rescue/index.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 const origin = { last: { epoch: 1, seq: 1 }, chain: 0, epochs: [] };
 const uses = { journal: 1, store: 1 };
 const HEAD = { at: 1, pair: 'plant', server: 'primary', program: '', uses, pairId: 'p', origin };
-const archive = () => archiveOf(HEAD as unknown as BackupHead, Readable.from([]));
+const archive = () => backupOf(HEAD as unknown as BackupHead, Readable.from([]));
 
 /** The machine of the primary. `hosts`: those in its certificate. */
 async function machine(hosts = ['127.0.0.1']) {

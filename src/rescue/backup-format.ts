@@ -1,5 +1,5 @@
 /**
- * The format of a backup archive: the state of a store at one entry, and the position of that entry in the journal.
+ * The format of a backup: the state of a store at one entry, and the position of that entry in the journal.
  * A backup is a sequence of parts:
  *
  *     'LOCKSTEP BACKUP 1\n'
@@ -48,7 +48,7 @@ export const headSchema = z.object({
 });
 export type BackupHead = Readonly<z.infer<typeof headSchema>>;
 
-export async function* archiveOf(head: BackupHead, chunks: Bytes): Bytes {
+export async function* backupOf(head: BackupHead, chunks: Bytes): Bytes {
   let before = 0;
   const part = (kind: number, body: Uint8Array): Buffer => {
     before = crc32(body, before);
@@ -68,8 +68,8 @@ function partOf(kind: number, body: Uint8Array, checksum: number): Buffer {
   return Buffer.concat([start, body]);
 }
 
-export async function* withMachineFiles(archive: Bytes, files: MachineFiles): Bytes {
-  yield* archive;
+export async function* withMachineFiles(backup: Bytes, files: MachineFiles): Bytes {
+  yield* backup;
   const body = Buffer.from(JSON.stringify(files));
   yield partOf(FILES, body, crc32(body));
 }

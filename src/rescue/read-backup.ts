@@ -1,9 +1,9 @@
-/** Reads and checks the file of a backup, for commands. `archive.ts` describes its format. */
+/** Reads and checks the file of a backup, for commands. `backup-format.ts` describes its format. */
 import { createReadStream } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { errorText } from '../base/index.ts';
 import type { Bytes } from '../ports/index.ts';
-import { CHUNK, END, FILES, HEAD, headSchema, PART_HEAD_BYTES, TITLE, type BackupHead } from './archive.ts';
+import { CHUNK, END, FILES, HEAD, headSchema, PART_HEAD_BYTES, TITLE, type BackupHead } from './backup-format.ts';
 import { RescueError, rescueErrors } from './errors.ts';
 import { machineFilesSchema, type MachineFiles } from './machine-files.ts';
 
@@ -19,12 +19,12 @@ type TakeChunk = (chunk: Buffer) => Promise<void>;
  * Reads the head, then passes on each chunk. Rejects with `LS_BACKUP_DAMAGED` if the backup is corrupt or
  * incomplete.
  */
-export const readArchive = (file: string, take: TakeChunk): Promise<BackupHead> =>
+export const readBackup = (file: string, take: TakeChunk): Promise<BackupHead> =>
   withReader(file, (reader) => readStore(file, reader, take));
 
 const skip: TakeChunk = () => Promise.resolve();
 
-export const checkBackup = (file: string): Promise<BackupHead> => readArchive(file, skip);
+export const checkBackup = (file: string): Promise<BackupHead> => readBackup(file, skip);
 
 /** Checks the whole backup. `saved`: null if it has only the store. */
 export const readMachineFiles = (
