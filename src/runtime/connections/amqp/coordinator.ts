@@ -31,7 +31,7 @@ const misuse = (reason: RefusalReason, why: string): Refusal => refusal('LS_AMQP
 
 export type CoordinatorDeps = Readonly<{
   host: LinkHost;
-  engine: Pick<AmqpConnection, 'hasUnfinished'>;
+  engine: Pick<AmqpConnection, 'hasUnfinished' | 'flush'>;
   transactions: Transactions<string>;
 }>;
 
@@ -94,7 +94,11 @@ export class Coordinator implements IncomingHandler {
     this.#committing.add(transaction);
     transaction.commit((failure) => {
       this.#committing.delete(transaction);
-      if (failure === null) return this.#link.settle(delivery, ACCEPTED);
+      if (failure === null) {
+        this.#link.settle(delivery, ACCEPTED);
+        // The answer must leave before another consumer gets the next message of a group.
+        return engine.flush();
+      }
       if (failure.reason === 'timeout') return this.#reject(delivery, failure);
       const why = rolledBack(failure);
       const condition = conditionOf(host.exceptions.doubtsRollbackCondition ? failure : why);

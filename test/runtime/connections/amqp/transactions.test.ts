@@ -43,6 +43,24 @@ test.each<[string, Partial<AmqpOptions>, string, number]>([
   expect(await (await pair.connect()).consume('from')).toEqual(['transfer h0 #0 "1" delivery-count=1']);
 });
 
+test('a commit is answered before another consumer gets the next message of its group', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('from', ...['1', '2'].map((body) => textMessage(body, { group_id: 'g' })));
+  const [first, second] = [await pair.connect(), await pair.connect()];
+  const [transactionId, link] = [await first.declare(), await first.receiver('from')];
+  first.flow(link, 1);
+  await first.answers();
+  second.flow(await second.receiver('from'), 1);
+  first.dispose(0, inTransaction(transactionId));
+  first.detach(link);
+  await first.answers();
+  const answered: (string | undefined)[] = [];
+  second.onMessage = () => answered.push(first.frames.at(-1)?.type);
+  first.discharge(transactionId, 'commit');
+  await first.answers();
+  expect(answered).toEqual(['disposition']);
+});
+
 test('Qpid JMS gets the cause as the condition, because it takes a rollback for a commit in doubt', async () => {
   const { send, commit } = await moving({ transactionMessagesMax: 2 }, 'QpidJMS');
   send('to');
