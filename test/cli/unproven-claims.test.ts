@@ -153,7 +153,7 @@ test('a list that a server had no part in is not taken for complete', async () =
 
 test.each([
   [0, result(0, /^purged 0 dead letters from orders$/)],
-  [2, result(5, /dead letters in failed stay/)],
+  [2, result(5, /2 more dead letters in failed/)],
 ])('a purge leaves %i dead letters in a shared queue', async (messages, expected) => {
   const row = { name: 'orders', deadLetterQueue: 'failed', messages: 0, deadLetters: 0 };
   const own = {
