@@ -33,7 +33,7 @@ export async function authorise(
   read: () => Promise<unknown>,
 ): Promise<unknown> {
   const { name, role, grants } = principal;
-  if (hasRole(role, route.role)) return read();
+  if (principal.archive === undefined ? hasRole(role, route.role) : route.isForArchives) return read();
   const refusal = new AdminError('LS_ADMIN_ROLE', adminErrors.LS_ADMIN_ROLE(name, role, route.role));
   if (grants === undefined || route.uses === undefined) throw refusal;
   const body = await read();

@@ -29,6 +29,7 @@ const FORMAT_REFUSAL = 'LS_QUEUE_FORMAT';
 type CallOptions = Readonly<{
   timeoutMs?: number;
   batch?: ChangeBatch | null;
+  isRepeatable?: boolean;
 }>;
 
 type PathOf<O, M extends string> = { [K in keyof O]: K extends `${M} ${infer P}` ? P : never }[keyof O];
@@ -128,11 +129,12 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
     {
       timeoutMs = COMMAND_MS_MAX + (this.#target.endMs ?? 0),
       batch = null,
+      isRepeatable = false,
       query,
     }: CallOptions & Readonly<{ query?: ApiQuery<O[`POST ${P}`]> }> = {},
   ): Promise<ApiResponseBody<O[`POST ${P}`]['responseSchema']>> {
     const found = await this.#request(
-      { method: 'POST', path: path + queryText(query), timeoutMs, batch },
+      { method: 'POST', path: path + queryText(query), timeoutMs, batch, isRepeatable },
       body,
     );
     return found as ApiResponseBody<O[`POST ${P}`]['responseSchema']>; // As above.
@@ -165,8 +167,17 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
    * Returns a copy of the store, which the caller must read to its end. Fails if the connection breaks off; see
    * src/rescue/backup-format.ts.
    */
-  async backup(): Promise<IncomingMessage> {
-    const spec = { method: 'POST', path: '/backup', timeoutMs: COMMAND_MS_MAX, isLong: true };
+  backup(): Promise<IncomingMessage> {
+    return this.#download('POST', '/backup');
+  }
+
+  /** Returns the applied entries after this one, and then each new one. */
+  journal(after: number): Promise<IncomingMessage> {
+    return this.#download('GET', `/journal${queryText({ after })}`);
+  }
+
+  async #download(method: string, path: string): Promise<IncomingMessage> {
+    const spec = { method, path, timeoutMs: COMMAND_MS_MAX, isLong: true };
     const response = await this.#transport
       .open(spec, '')
       .catch((error: unknown) => this.#transport.throwNoResponse(error, COMMAND_MS_MAX));

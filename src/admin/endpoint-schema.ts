@@ -9,6 +9,8 @@ import type { OperatorRole, Principal, QueueUse } from './roles.ts';
 
 export type EndpointSchema = Readonly<{
   role: OperatorRole;
+  /** True if archives may use it too. */
+  isForArchives?: boolean | undefined;
   /** Opens it to grants. Returns those that the request needs without the role; null if none is enough. */
   uses?: ((body: unknown) => readonly QueueUse[] | null) | undefined;
   meaning: string;

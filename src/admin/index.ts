@@ -59,6 +59,6 @@ export {
 export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
 export { acceptsClients, damageOf, isServing } from './status.ts';
-export { readOnlyToken } from './token.ts';
+export { archiveKey, readOnlyToken } from './token.ts';
 export { jsonLine, type EncodedLists } from './json-line.ts';
 export { AddedAccess } from './added-access.ts';

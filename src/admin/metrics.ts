@@ -13,7 +13,7 @@ import {
 } from '../base/index.ts';
 import { dropReasonsOf } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
-import { verdict, lostMessages } from '../core/verdict/index.ts';
+import { archiveLagMs, verdict, lostMessages } from '../core/verdict/index.ts';
 import type { ServerStatus, DropReport, OpenProblems } from '../reports/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
@@ -472,6 +472,11 @@ export const METRICS: readonly Metric[] = [
   ),
   ...queueMetrics(),
   ...forwardMetrics(),
+  gauge(
+    'archive_lag_seconds',
+    'The archive has everything that was acknowledged this long ago.',
+    perRow('archive', ({ archives }) => archives)((archive) => Math.round(archiveLagMs(archive)) / 1_000),
+  ),
   gauge(
     'store_free_bytes',
     'Free space on the disk of the store.',

@@ -17,6 +17,8 @@ export const MONITOR_NAME = 'a monitor';
 export type AuthenticatorOptions = Readonly<{
   tls: 'loopback' | 'offered' | 'required';
   secret: SecretSource;
+  /** Returns the key of each archive, by its name. */
+  archiveKeys?: () => ReadonlyMap<string, string>;
   operatorAuthenticator: OperatorAuthenticator;
 }>;
 
@@ -24,11 +26,10 @@ export type AuthenticatorOptions = Readonly<{
  * Returns null if the pair's own token is missing or wrong. Throws `AdminError` if an operator can't log in, or if
  * the request comes from another website or needs TLS.
  */
-export function createRequestAuthenticator({
-  tls,
-  secret,
-  operatorAuthenticator,
-}: AuthenticatorOptions): (request: IncomingMessage) => Principal | null | Promise<Principal | null> {
+export function createRequestAuthenticator(
+  options: AuthenticatorOptions,
+): (request: IncomingMessage) => Principal | null | Promise<Principal | null> {
+  const { tls, operatorAuthenticator } = options;
   return (request) => {
     if (isCrossOrigin(request)) throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
     const { authorization } = request.headers;
@@ -38,7 +39,7 @@ export function createRequestAuthenticator({
       tls === 'offered' || (tls === 'loopback' && isLoopbackHost(request.socket.remoteAddress));
     if ((!allowsPlain || isOperatorLogin) && !isSecure(request.socket))
       throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS(!isOperatorLogin));
-    const principal = byPairToken(secret, request);
+    const principal = byDerivedToken(options, request);
     if (principal !== null) return principal;
     if (!isOperatorLogin) return null;
     const logIn = (): Principal | Promise<Principal> =>
@@ -52,11 +53,18 @@ export function createRequestAuthenticator({
 }
 
 /** Null unless the request has a token that is derived from a secret which the server accepts now. */
-export function byPairToken(secret: SecretSource, request: IncomingMessage): Principal | null {
+export function byDerivedToken(
+  { secret, archiveKeys }: Pick<AuthenticatorOptions, 'secret' | 'archiveKeys'>,
+  request: IncomingMessage,
+): Principal | null {
   const has = (tokenOf: (secret: string) => string): boolean =>
     acceptedSecrets(secret).some((one) => isAuthorized(request.headers.authorization, tokenOf(one)));
   if (has(adminToken)) return { name: operatorNameIn(request), role: 'decide', hasSecret: true };
-  return has(readOnlyToken) ? { name: MONITOR_NAME, role: 'look' } : null;
+  if (has(readOnlyToken)) return { name: MONITOR_NAME, role: 'look' };
+  for (const [archive, key] of isSecure(request.socket) ? (archiveKeys?.() ?? []) : [])
+    if (isAuthorized(request.headers.authorization, adminToken(key)))
+      return { name: `the archive ${archive}`, role: 'none', archive };
+  return null;
 }
 
 function requireLogin(principal: Principal | null): Principal {

@@ -22,6 +22,8 @@ export type Principal = Permissions &
   Readonly<{
     name: string;
     hasSecret?: true;
+    /** The name of the archive that has sent the request. */
+    archive?: string;
     /** Only for accounts of the directory. It changes with the entry, its password and its role. */
     directoryMark?: string;
   }>;

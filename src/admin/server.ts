@@ -13,14 +13,14 @@ import {
   createRequestAuthenticator,
   MONITOR_NAME,
   type AuthenticatorOptions,
-  byPairToken,
+  byDerivedToken,
 } from './request-authenticator.ts';
 import { AdminError, adminErrors } from './errors.ts';
 import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 import { openApi } from './openapi.ts';
 import type { ApiRoutes } from './endpoint-schema.ts';
 import { createAdminError, openApiPort, sendJson, type ApiPort, type ApiPortOptions } from './api-port.ts';
-import { ADMIN_KEY, ENTERPRISE_KEY } from './token.ts';
+import { ADMIN_KEY, archiveKeyName, ENTERPRISE_KEY } from './token.ts';
 
 /** A stream ends this soon after its secret was replaced. */
 const SECRET_CHECK_MS = 250;
@@ -59,12 +59,20 @@ export async function openAdmin(options: AdminOptions): Promise<ApiPort> {
       ...options,
       tls: keyedServer(() => [
         { ...ADMIN_KEY, ...secretsOf(secret) },
+        ...Array.from(options.archiveKeys?.() ?? [], ([name, key]) => ({
+          ...archiveKeyName(name),
+          secret: key,
+        })),
         ...(configurations === null ? [] : [{ ...ENTERPRISE_KEY, secret: configurations.secret }]),
       ]),
       whenRevoked: (principal, end, request) => {
-        if (principal.hasSecret !== true && principal.name !== MONITOR_NAME)
+        if (
+          principal.hasSecret !== true &&
+          principal.name !== MONITOR_NAME &&
+          principal.archive === undefined
+        )
           return options.whenRevoked?.(principal, end, request) ?? (() => undefined);
-        const timer = setInterval(() => byPairToken(secret, request) ?? end(), SECRET_CHECK_MS);
+        const timer = setInterval(() => byDerivedToken(options, request) ?? end(), SECRET_CHECK_MS);
         return () => clearInterval(timer);
       },
       authenticate: (request) => {

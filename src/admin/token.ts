@@ -11,6 +11,13 @@ export const ADMIN_KEY = { use: 'admin', name: '' } as const;
 /** Key for TLS between an enterprise server and the peer servers that get their configuration from it. */
 export const ENTERPRISE_KEY = { use: 'admin', name: 'enterprise' } as const;
 
+/** The key for TLS with an archive. Its secret is the `archiveKey`, from which its token is derived too. */
+export const archiveKeyName = (archive: string) => ({ use: 'admin', name: `archive/${archive}` }) as const;
+
+/** The archive does not get the profile's secret itself, which an operator may have used elsewhere too. */
+export const archiveKey = (archive: string, secret: string): string =>
+  createHmac('sha256', secret).update(`lockstep archive ${archive} 1`).digest('hex');
+
 export const adminToken = (secret: string): string =>
   createHmac('sha256', secret).update('lockstep admin 1').digest('hex');
 

@@ -10,7 +10,7 @@ import { AdminError, adminErrors, InterruptedRequestError } from './errors.ts';
 import { KeepAliveConnection } from './keep-alive-connection.ts';
 import { connectPinned } from './pinned-connection.ts';
 import { isPlainHttp, isWrongSecret, whyUntrusted } from './tls-errors.ts';
-import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
+import { ADMIN_KEY, adminToken, archiveKeyName, NAME_HEADER } from './token.ts';
 
 /** Credentials of a client that does not know the pair's secret. */
 type AdminCredentials = Readonly<{
@@ -27,6 +27,8 @@ export type AdminAddress = Readonly<{
   host: string;
   port: number;
   secret: SecretSource;
+  /** The name of an archive, if `secret` is its key. */
+  archive?: string;
   /** Replaces the secret. Called before each request. Rejects with a sentence that names the file. */
   login?: () => Promise<AdminCredentials>;
   /** Added to each timeout, for a login that the server may have to wait for. */
@@ -44,6 +46,8 @@ export type AdminRequest = Readonly<{
   /** The response may take longer than the timeout, as long as data keeps arriving. */
   isLong?: boolean;
   batch?: ChangeBatch | null;
+  /** True if it does no harm to send this command twice. */
+  isRepeatable?: boolean;
 }>;
 
 /** Every request names its connection, because Node's own would be unencrypted. */
@@ -111,7 +115,7 @@ export class AdminTransport {
     try {
       // Opens a new connection for each command. If a reused one broke, it would be unknown whether the command had
       // arrived.
-      if (isTagged || (spec.method !== 'GET' && (spec.batch ?? null) === null))
+      if (isTagged || (spec.method !== 'GET' && (spec.batch ?? null) === null && spec.isRepeatable !== true))
         return await this.#send(spec, body, { createConnection: () => this.#connect(isTagged) });
       return await this.#send(spec, body, { agent: this.#agent });
     } catch (error) {
@@ -156,12 +160,13 @@ export class AdminTransport {
   }
 
   #connect(isTagged = false): TLSSocket {
-    const { host, port, secret } = this.#target;
+    const { host, port, secret, archive } = this.#target;
+    const key = archive === undefined ? ADMIN_KEY : archiveKeyName(archive);
     return connect({
       host,
       port,
       ...(this.#login === null
-        ? keyedClient({ ...ADMIN_KEY, ...secretsOf(secret) }, isTagged)
+        ? keyedClient({ ...key, ...secretsOf(secret) }, isTagged)
         : { ca: [...this.#login.ca] }),
     });
   }

@@ -8,7 +8,15 @@ export function dateText(at: number): string {
   return `${day} ${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
 }
 
-/** The same without seconds. */
+/** For a time that must not be mistaken, in a form that commands take: `2026-12-18 07:58:04.250 +01:00`. */
+export function zonedText(at: number): string {
+  const date = new Date(at);
+  const offset = -date.getTimezoneOffset();
+  const zone = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
+  return `${dateText(at)}.${String(date.getMilliseconds()).padStart(3, '0')} ${offset < 0 ? '-' : '+'}${zone}`;
+}
+
+/** `dateText` without seconds. */
 export const minuteText = (at: number): string => dateText(at).slice(0, -3);
 
 /** For example `10:04`, in the reader's time zone. */

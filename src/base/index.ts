@@ -82,6 +82,7 @@ export {
   durationText,
   exactDurationText,
   minuteText,
+  zonedText,
   pluralText,
   profileSizeText,
   profileTimeText,

@@ -12,5 +12,6 @@ export const PROBLEM_AREAS = [
   'certificate',
   'profile',
   'alert',
+  'archive',
 ] as const;
 export const PROBLEM_SEVERITIES = ['warning', 'critical'] as const;

@@ -117,6 +117,7 @@ const SERVERLESS_COMMANDS = [
   'init',
   'pairs',
   'witness',
+  'archive',
   'container',
 ];
 

@@ -131,6 +131,8 @@ export const cliErrors = {
     `the server was not started: no enterprise server provided a configuration, and none is saved from an earlier start. ${why}`,
   LS_CLI_CONFIGURATION_KEPT: (why: string) =>
     `No enterprise server provided a configuration, so this server uses the last one. ${why}`,
+  LS_CLI_ARCHIVE: (name: string, others: readonly string[], secret: string) =>
+    `the profile has no archive ${JSON.stringify(name)}${others.length === 0 ? '' : `, only ${others.join(', ')}`}. Add ${others.length === 0 ? 'these lines' : 'the second line'} to it, run lockstep apply, and repeat this command:\n\narchives:\n  ${/^[a-z][\w-]*$/i.test(name) ? name : 'north'}: { secret: s${secret} }\n`,
   LS_CLI_ASIDE: (path: string) =>
     `no file ${path} is set aside on a server that is responding; \`lockstep repository aside\` lists the files`,
   LS_CLI_FORWARD: (name: string, what = 'forward') =>
@@ -171,7 +173,8 @@ export function exitCodeOf(error: unknown): number {
   if (/^LS_(PROFILE|TLS|PLATFORM)_/.test(code)) return exitCode('profile');
   if (code === 'LS_SETUP_VARIABLES') return exitCode('profile');
   if (code === 'LS_SETUP_ANSWERS') return exitCode('usage');
-  if (/^LS_(SETUP|BACKUP|RESTORE|CLEAR|MOVE)_/.test(code)) return exitCode('refused');
+  if (/^LS_(SETUP|BACKUP|RESTORE|CLEAR|MOVE|ARCHIVE)_/.test(code))
+    return exitCode(code === 'LS_ARCHIVE_BUSY' ? 'busy' : 'refused');
   if (code === 'LS_WITNESS_RUNS') return exitCode('busy');
   if (/^LS_WITNESS_(PAIR|DIRECTORY)/.test(code)) return exitCode('refused');
   if (code === 'LS_ADMIN_SILENT' || code === 'LS_CLI_MQTT_TIMEOUT') return exitCode('silent');

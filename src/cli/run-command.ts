@@ -19,7 +19,12 @@ import {
 import { sanitiseOutput } from './terminal/sanitise.ts';
 import { unreadableServerEnv } from './server-env.ts';
 
-const PATH_VARIABLES = ['LOCKSTEP_PROFILE', 'LOCKSTEP_HOME', 'LOCKSTEP_WITNESS_DIRECTORY'];
+const PATH_VARIABLES = [
+  'LOCKSTEP_PROFILE',
+  'LOCKSTEP_HOME',
+  'LOCKSTEP_WITNESS_DIRECTORY',
+  'LOCKSTEP_ARCHIVE_DIRECTORY',
+];
 /** These fail without the file-lock add-on, and report that themselves. */
 const SERVER_COMMANDS = ['serve', 'server', 'pair'];
 

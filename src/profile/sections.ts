@@ -3,6 +3,7 @@
  * beside the code that uses it; only a new section needs a line here. No meaning, default or limit is repeated here.
  */
 import type { AnyOption, OptionTree, ValuesOf } from '../base/index.ts';
+import { archivesOption } from '../archive/options.ts';
 import { forwardsOption } from '../features/forwards/options.ts';
 import { pairOptions } from '../core/pair/options.ts';
 import { repositoriesOption, swapsOption, synchronisationOptions } from '../features/repositories/options.ts';
@@ -58,6 +59,7 @@ export const profileOptions = {
   store: { ...storeOptions, keepCompatibleWith: live(storeOptions.keepCompatibleWith) },
   memory: memoryOptions,
   journal: editable(journalOptions),
+  archives: live(archivesOption),
   listeners: editable(listenerOptions),
   clientNetwork: clientNetworkOptions,
   tls: editable(tlsOptions),

@@ -70,6 +70,7 @@ export function networkSecrets({
   peer,
   backchannel,
   admin,
+  archives,
 }: Profile): [key: string, secret: string][] {
   const url = /^https?:\/\/([^/:]+)/.exec(enterprise.primaryUrl)?.[1];
   const hosts = [peer.host, backchannel.host, admin.host, ...(url === undefined ? [] : [url])];
@@ -78,6 +79,9 @@ export function networkSecrets({
     'pair.secret': pair.secret,
     'pair.otherSecret': pair.otherSecret,
     'enterprise.secret': enterprise.secret,
+    ...Object.fromEntries(
+      Object.entries(archives).map(([name, { secret }]) => [`archives.${name}.secret`, secret]),
+    ),
   };
   return Object.entries(secrets).filter(([, secret]) => secret !== '');
 }

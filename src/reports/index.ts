@@ -3,6 +3,15 @@
  * The core imports only the types.
  */
 export {
+  archiveCheckSchema,
+  archiveGapSchema,
+  archiveReportSchema,
+  journalOfferSchema,
+  type ArchiveReport,
+  type ArchiveStatus,
+  type JournalOffer,
+} from './archive.ts';
+export {
   type Finding,
   type Pauses,
   doctorSchema,

@@ -1,5 +1,6 @@
 /** The whole status of a server, as `GET /status` returns it. */
 import * as z from 'zod';
+import { archiveStatusSchema } from './archive.ts';
 import { forwardSchema } from './forwards.ts';
 import { clientMemorySchema, memorySchema } from './memory.ts';
 import { pairStatusSchema } from './pair.ts';
@@ -162,6 +163,7 @@ export const statusSchema = z.object({
     .describe(
       `Up to ${WAITING_PRODUCERS_MAX} producers that have been waiting for space in a queue for 5 s or longer.`,
     ),
+  archives: listOf(archiveStatusSchema).optional(),
   unsentAlerts: listOf(z.object({ trigger: z.string(), why: z.string() }))
     .optional()
     .describe('The triggers with an alert that this server could not send yet.'),

@@ -2,8 +2,8 @@
  * Recovers data after a failure, from backups and from stores that were set aside. Works on files, whether or not
  * a server is running.
  */
-export { backupOf, BACKUP_START, withMachineFiles } from './backup-format.ts';
-export { readMachineFiles } from './read-backup.ts';
+export { backupOf, BACKUP_START, withMachineFiles, type BackupHead } from './backup-format.ts';
+export { checkBackup, readBackup, readBackupHead, readMachineFiles } from './read-backup.ts';
 export type { MachineFiles, SavedFile, SavedMachine } from './machine-files.ts';
 export { readRestoreNote, removeRestoreNote, type RestoreNote } from './restore-note.ts';
 export {

@@ -3,7 +3,16 @@ import { createReadStream } from 'node:fs';
 import { crc32 } from 'node:zlib';
 import { errorText } from '../base/index.ts';
 import type { Bytes } from '../ports/index.ts';
-import { CHUNK, END, FILES, HEAD, headSchema, PART_HEAD_BYTES, TITLE, type BackupHead } from './backup-format.ts';
+import {
+  CHUNK,
+  END,
+  FILES,
+  HEAD,
+  headSchema,
+  PART_HEAD_BYTES,
+  TITLE,
+  type BackupHead,
+} from './backup-format.ts';
 import { RescueError, rescueErrors } from './errors.ts';
 import { machineFilesSchema, type MachineFiles } from './machine-files.ts';
 
@@ -25,6 +34,10 @@ export const readBackup = (file: string, take: TakeChunk): Promise<BackupHead> =
 const skip: TakeChunk = () => Promise.resolve();
 
 export const checkBackup = (file: string): Promise<BackupHead> => readBackup(file, skip);
+
+/** Reads and checks only the head. */
+export const readBackupHead = (file: string): Promise<BackupHead> =>
+  withReader(file, async (reader) => (await readHead(file, reader)).head);
 
 /** Checks the whole backup. `saved`: null if it has only the store. */
 export const readMachineFiles = (
@@ -52,20 +65,27 @@ async function withReader<T>(file: string, read: (reader: PartReader) => Promise
   }
 }
 
-async function readStore(file: string, reader: PartReader, take: TakeChunk): Promise<BackupHead> {
+async function readHead(
+  file: string,
+  reader: PartReader,
+): Promise<Readonly<{ head: BackupHead; checksum: number }>> {
   const title = await reader.next(TITLE.length);
   if (title === null || !title.equals(TITLE)) throw damaged(file, 'it does not start like a backup');
-  let head: BackupHead | null = null;
-  for (let before = 0; ;) {
+  const { kind, body, checksum } = await readPart(file, reader, 0);
+  if (kind !== HEAD) throw damaged(file, 'its parts are in the wrong order');
+  const head = headSchema.safeParse(JSON.parse(body.toString('utf8'))).data;
+  if (head === undefined) throw damaged(file, 'its header has another format');
+  return { head, checksum };
+}
+
+async function readStore(file: string, reader: PartReader, take: TakeChunk): Promise<BackupHead> {
+  const { head, checksum: first } = await readHead(file, reader);
+  for (let before = first; ;) {
     const { kind, body, checksum } = await readPart(file, reader, before);
     before = checksum;
-    if (kind === HEAD && head === null) {
-      head = headSchema.safeParse(JSON.parse(body.toString('utf8'))).data ?? null;
-      if (head === null) throw damaged(file, 'its header has another format');
-    } else if (head === null || (kind !== CHUNK && kind !== END))
-      throw damaged(file, 'its parts are in the wrong order');
-    else if (kind === END) return head;
-    else await take(body);
+    if (kind === END) return head;
+    if (kind !== CHUNK) throw damaged(file, 'its parts are in the wrong order');
+    await take(body);
   }
 }
 

@@ -8,11 +8,13 @@ import { FORMATS, stepPair } from '../core/pair/index.ts';
 import { holdTimes } from '../core/witness/index.ts';
 import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
 import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
+import { RETAIN_FOR_ARCHIVE } from '../io/journal/index.ts';
 import { hasJmsListener } from '../io/net/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { stackOf } from '../io/system/index.ts';
 import { witnessKeys } from '../io/witness-client/index.ts';
 import {
+  isSetIn,
   lockLocation,
   version,
   witnessAddress,
@@ -67,7 +69,7 @@ export function portsOf({
     stateDropped: collectDropped,
     appended: (ms) => pauses?.record('disk', ms),
     stackOf,
-    root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps })),
+    root: openStoreRoot(store.path, storeDepsOf({ profile, ...deps }, running)),
     arbiter: (events) => {
       const arbiter = arbiterOf(profile, generation, {
         events,
@@ -82,10 +84,22 @@ export function portsOf({
   };
 }
 
-export const storeDepsOf = ({ profile: { journal }, random, log }: Omit<AdapterContext, 'clock'>) => ({
+export const hasArchive = ({ archives }: Profile): boolean => Object.keys(archives).length > 0;
+
+export const storeDepsOf = (
+  { profile, random, log }: Omit<AdapterContext, 'clock'>,
+  running?: RunningProfile,
+) => ({
   random,
   log,
-  journal,
+  journal: {
+    ...profile.journal,
+    // An archive can be added without a restart.
+    get retain() {
+      const isRaised = hasArchive(running?.current ?? profile) && !isSetIn(profile, ['journal', 'retain']);
+      return isRaised ? RETAIN_FOR_ARCHIVE : profile.journal.retain;
+    },
+  },
   program: { program: version, knows: FORMATS },
 });
 
@@ -123,7 +137,14 @@ function lockOf({ lock, pair, timing }: Profile, generation: number): LockSettin
 
 type OwnSettings = Pick<
   ServerSettings,
-  'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins' | 'holdsUpgrade'
+  | 'incarnation'
+  | 'answers'
+  | 'mayFoundAlone'
+  | 'access'
+  | 'clients'
+  | 'plugins'
+  | 'holdsUpgrade'
+  | 'hasArchive'
 >;
 
 /** Returns the most data that can be accepted and not stored yet. */

@@ -17,6 +17,7 @@ export async function openAdminPorts(server: ServerContext): Promise<readonly Ap
   const admin = await openAdmin({
     ...profile.admin,
     secret: () => server.running.current.pair,
+    archiveKeys: () => server.archives.keys,
     operatorAuthenticator: operators,
     whenRevoked: (principal, end) => server.directoryOperators.whenRevoked(principal, end),
     certificate,

@@ -33,6 +33,7 @@ import { UserRemoval } from './clients/user-removal.ts';
 import { withCommitTimeout } from './commit-timeout.ts';
 import { ruleFindings } from './doctor/rule-checks.ts';
 import { MetadataUpdates } from './metadata-updates.ts';
+import { ArchiveRegistry } from './monitoring/archive-registry.ts';
 import { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import { AccessBatches } from './operators/access-batches.ts';
 import { DirectoryOperators } from './operators/directory-operators.ts';
@@ -479,6 +480,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         webSessions.ensureSigningKey(pair.takesClients);
       },
     }),
+    archives: new ArchiveRegistry(common),
     awayTimes,
     directory,
     directoryOperators,

@@ -14,6 +14,7 @@ import type { AwayTimes } from './clients/away-times.ts';
 import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
 import type { OpenDoctor } from './doctor/index.ts';
+import type { ArchiveRegistry } from './monitoring/archive-registry.ts';
 import type { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import type { CaKey } from './replacement/ca-key.ts';
 import type { Machines } from './replacement/machines.ts';
@@ -74,6 +75,7 @@ export type ServerContext = Pick<
     pairLog: Pick<PairLogFile, 'read'>;
     eventReplication: Pick<EventReplication, 'recorded' | 'flush'>;
     trends: Trends;
+    archives: ArchiveRegistry;
     metadata: ReplicatedMetadata;
     changes: MetadataUpdates;
     recorder: EventRecorder;

@@ -47,7 +47,7 @@ import { createTakeoverWarmUp } from './takeover-warm-up.ts';
 import { monitorCertificates } from './monitoring/certificate-monitor.ts';
 import { monitorOpenFiles } from './monitoring/open-files.ts';
 import { peerReference } from './clients/peer-reference.ts';
-import { channelOf, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
+import { channelOf, hasArchive, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
 import { warmUpServer } from './warm-up/index.ts';
 import { startCrashMarker } from './monitoring/crash-marker.ts';
 import { Machines } from './replacement/machines.ts';
@@ -189,6 +189,7 @@ class ServerProcess {
           [this.#running.current, this.#context?.settings.next()].some(
             (one) => one !== undefined && one.store.keepCompatibleWith !== 'none',
           ),
+        hasArchive: () => hasArchive(this.#running.current),
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },

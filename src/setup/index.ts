@@ -50,7 +50,7 @@ export { importedProfileText } from './imported-profile.ts';
 export { importActiveMq } from './activemq/index.ts';
 export { importMosquittoConf } from './mosquitto/index.ts';
 export { FLAGS, questions, type Answers, type Flag, type InitQuestion } from './questions.ts';
-export { WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';
+export { parsePasted, WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';
 export { hasProfileVariables, newSecrets, witnessPairFrom, writeProfilesFrom } from './container.ts';
 export { serviceUser } from './service-user.ts';
 export { choicesIn, KEY_TYPES, type CertificateChoices } from '../io/certificates/index.ts';

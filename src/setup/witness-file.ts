@@ -23,14 +23,18 @@ export function witnessFile(
 /** A later release may add keys. */
 const form = z.object({ pair: z.string().min(1), key: z.string().regex(/^[0-9a-f]{64}$/) });
 
-/** Throws a `SetupError` that never quotes the text. */
-export function witnessPairIn(file: string, text: string): Readonly<{ name: string; key: string }> {
-  // E-mails and chats indent lines, and replace spaces.
+/** Parses a file with one key in each line. E-mails and chats indent lines, and replace spaces. */
+export function parsePasted(text: string): unknown {
   const lines = text.replaceAll(/[\u200b\ufeff]/g, '').split('\n');
   const plain = lines.map((line) => line.replaceAll('\u00a0', ' ').trim()).join('\n');
-  const found = form.safeParse(parseYaml(plain, '`pair: plant-a`').tree);
+  return parseYaml(plain, '`pair: plant-a`').tree;
+}
+
+/** Throws a `SetupError` that never quotes the text. */
+export function witnessPairIn(file: string, text: string): Readonly<{ name: string; key: string }> {
+  const found = form.safeParse(parsePasted(text));
   if (found.success) return { name: found.data.pair, key: found.data.key };
-  const why = /^secret:/m.test(plain)
+  const why = /^\s*secret:/m.test(text)
     ? `is for a server, and contains the pair's secret, which the witness must not have. Delete it here, and use ${WITNESS_FILE}`
     : `is not a complete ${WITNESS_FILE}, which has the lines "pair:" and "key:". To get it again, run lockstep witness file on a server of the pair`;
   throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));

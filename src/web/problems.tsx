@@ -61,6 +61,7 @@ const PAGES: Readonly<Record<Problem['area'], readonly [PageName, label: string]
   repository: ['services', 'Open repositories'],
   directory: ['alerts', 'Open doctor'],
   certificate: null,
+  archive: null,
   profile: ['settings', 'Open settings'],
 };
 

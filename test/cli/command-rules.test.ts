@@ -29,7 +29,7 @@ const lacking = (leaves: readonly Leaf[], ...wanted: string[]): string[] =>
 
 /** These need the files or processes of a machine, or are MQTT clients. */
 const LOCAL =
-  /^(help|pub|sub|token|pairs?|init|options|certificates|server?|clear|restore|rebuild|drill|replace|simulate|explore|forward sql|profiles (check|diff|show)|(registry|witness|import|container|salvage) .*)$/;
+  /^(help|pub|sub|token|pairs?|init|options|certificates|server?|clear|restore|rebuild|drill|replace|simulate|explore|forward sql|profiles (check|diff|show)|(registry|witness|archive|import|container|salvage) .*)$/;
 
 test('each command that only uses the API has the login flags', () => {
   const remote = all.filter(({ name }) => !LOCAL.test(name));

@@ -21,7 +21,9 @@ async function programWithBug(directory: string): Promise<string> {
   const bug = 'if (Buffer.from(message.payload).toString() === "poison") null.planted;';
   let count = 0;
   for (const name of await readdir(files)) {
-    const text = name.endsWith('.js') ? await readFile(join(files, name), 'utf8') : '';
+    // Child processes have their own files.
+    const text =
+      name.endsWith('.js') && !name.endsWith('-main.js') ? await readFile(join(files, name), 'utf8') : '';
     if (!text.includes(line)) continue;
     count += 1;
     await writeFile(join(files, name), text.replace(line, bug + line));

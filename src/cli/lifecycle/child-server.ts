@@ -1,5 +1,5 @@
 /**
- * Runs a server as a child process and prefixes its log lines with its name. Starts it again after
+ * Runs a server or an archive as a child process and prefixes its log lines with its name. Starts it again after
  * `lockstep restart`. Its own process group keeps Ctrl-C from reaching it directly. It stops when its channel to this
  * process closes.
  */
@@ -42,7 +42,7 @@ type ChildOptions = Readonly<{
 }>;
 
 export function startChildServer(
-  server: ServerName,
+  server: ServerName | 'archive',
   args: readonly string[],
   options: ChildOptions,
 ): ChildServer {
@@ -90,12 +90,13 @@ export function startChildServer(
 }
 
 function spawnServer(
-  server: ServerName,
+  server: ServerName | 'archive',
   args: readonly string[],
   environment: NodeJS.ProcessEnv = {},
 ): ChildProcess {
   const program = required(process.argv[1], 'the path of this program');
-  return spawn(process.execPath, [...process.execArgv, program, 'serve', server, ...args], {
+  const command = server === 'archive' ? ['archive', 'serve'] : ['serve', server];
+  return spawn(process.execPath, [...process.execArgv, program, ...command, ...args], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,
     env: { ...process.env, ...environment, LOCKSTEP_RESTARTS: 'yes' },

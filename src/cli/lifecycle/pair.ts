@@ -4,24 +4,27 @@
  * for tests.
  */
 import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
-import { SERVERS, type ServerName } from '../../base/index.ts';
+import { required, SERVERS, type ServerName } from '../../base/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { installPaths, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { commandText } from './command-prefix.ts';
 import { refuseForeignStore } from './data-owner.ts';
 import { pairHints } from './pair-hints.ts';
-import { otherShippedProfile } from './trial.ts';
+import { archiveSetting, prepareArchive } from './local-archive.ts';
+import { isTrial, otherShippedProfile } from './trial.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import type { ServerChoice } from './temporary/index.ts';
 import { STOP_SIGNALS, onSignals } from '../terminal/signals.ts';
 import { clientsOf, collect, requestFor, savedProfileOf } from '../target-options.ts';
-import { mkdirRecursive } from '../../io/platform/index.ts';
+import { mkdirRecursive, platform } from '../../io/platform/index.ts';
 
 const POLL_MS = 250;
+/** Like the secret of the shipped profiles, it is public. */
+const TRIAL_ARCHIVE = archiveSetting('only-for-a-trial-on-this-machine');
 
 type PairServer = Readonly<{ profile: Profile; process: ChildServer }>;
 
@@ -29,6 +32,7 @@ type PairOptions = Readonly<{
   profile: string;
   kind: string;
   temporary?: true;
+  archive?: true;
   set?: readonly string[];
   verbose?: true;
   keepLogs?: string;
@@ -54,6 +58,9 @@ export function addPairCommand(program: Command): void {
         '--temporary',
         'use a fresh directory and free ports, print the URLs as JSON, and remove the pair afterwards',
       ).conflicts(['profile', 'kind', 'killActive', 'stop', 'start']),
+    )
+    .addOption(
+      new Option('--archive', 'also run an archive of the pair').conflicts(['killActive', 'stop', 'start']),
     )
     .option('--set <key=value>', 'with --temporary: set an option on both servers; repeatable', collect)
     .option('--verbose', "with --temporary: print the servers' consoles to standard error")
@@ -88,6 +95,7 @@ export function addPairCommand(program: Command): void {
         sets: set ?? [],
         command: words,
         isVerbose: verbose === true,
+        hasArchive: options.archive === true,
         logDirectory: keepLogs,
       });
     } else if (words.length > 0 || (set ?? verbose ?? keepLogs) !== undefined) {
@@ -100,21 +108,25 @@ export function addPairCommand(program: Command): void {
       else if (start !== undefined) await temporary.startAgain(directory, start === true ? SERVERS : [start]);
       else await temporary.killActive(directory, { leavesOff: leaveOff === true });
     } else {
-      process.exitCode = await runPair(options.profile, options.kind);
+      process.exitCode = await runPair(options);
     }
   });
 }
 
-async function runPair(name: string, kind: string): Promise<number> {
+async function runPair({ profile: name, kind, archive: hasArchive }: PairOptions): Promise<number> {
   const target = { profile: name, kind, set: [] };
   for (const server of SERVERS) await refuseForeignStore(requestFor(server, target, 'look'));
-  const profiles = await Promise.all(SERVERS.map((server) => savedProfileOf(server, target)));
+  const saved = await savedProfileOf('primary', target);
+  const set = hasArchive && isTrial(saved) && Object.keys(saved.archives).length === 0 ? [TRIAL_ARCHIVE] : [];
+  const setFlags = set.flatMap((one) => ['--set', one]);
+  const profiles = await Promise.all(SERVERS.map((server) => savedProfileOf(server, { ...target, set })));
+  const archive = hasArchive && (await startArchive(required(profiles[0], 'a profile')));
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
     profile,
     process: startChildServer(
       profile.server,
-      ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])],
+      ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind]), ...setFlags],
       { print: (line) => console.log(line) },
     ),
   }));
@@ -130,9 +142,11 @@ async function runPair(name: string, kind: string): Promise<number> {
       for (const running of pair) running.process.kill();
     },
   );
-  for (const running of pair) void reportExit(running, { pair, name, isStopping: () => shutdown.isStopping });
+  for (const running of pair)
+    void reportExit(running, { pair, name, setFlags, isStopping: () => shutdown.isStopping });
   void printHintsWhenReady(pair, name);
   const exits = await Promise.all(pair.map((running) => running.process.exited));
+  await archive?.stop();
   removeHandlers();
   // The user may have started a server again in another terminal.
   print(shutdown.isStopping ? 'both servers have stopped' : 'both servers of this terminal have stopped');
@@ -140,15 +154,27 @@ async function runPair(name: string, kind: string): Promise<number> {
   return shutdown.isStopping && bad === undefined ? exitCode('done') : (bad?.code ?? exitCode('fault'));
 }
 
-type PairRun = Readonly<{ pair: readonly PairServer[]; name: string; isStopping: () => boolean }>;
+async function startArchive(profile: Profile): Promise<ChildServer> {
+  const directory = join(dirname(dirname(profile.store.path)), 'archive');
+  const args = await prepareArchive(profile, directory);
+  print(`To see what the archive covers: ${commandText(`archive --directory ${platform.quote(directory)}`)}`);
+  return startChildServer('archive', args, { print: (line) => console.log(line) });
+}
+
+type PairRun = Readonly<{
+  pair: readonly PairServer[];
+  name: string;
+  setFlags: readonly string[];
+  isStopping: () => boolean;
+}>;
 
 async function reportExit(
   { process: ended, profile }: PairServer,
-  { pair, name, isStopping }: PairRun,
+  { pair, name, setFlags, isStopping }: PairRun,
 ): Promise<void> {
   const { description, code } = await ended.exited;
   const other = pair.find((running) => running.profile.server !== profile.server);
-  const again = `To start ${profile.server} again, run this in another terminal: ${commandText(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
+  const again = `To start ${profile.server} again, run this in another terminal: ${commandText(['serve', profile.server, ...setFlags].join(' '), { profile: name, kind: profile.kind })}`;
   const survivorText = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
   const rest =
     !isStopping() && (survivorText !== '' || description.startsWith('was killed'))

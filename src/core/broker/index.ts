@@ -155,3 +155,4 @@ export { MESSAGE_MEMORY_BYTES } from './checkpoint/checkpoint-tracker.ts';
 export type { DeliveryMemory } from './queues/consumer-capacity.ts';
 export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } from './refusal.ts';
 export { DeadLetterQueues } from './dead-letter-queues.ts';
+export { appendTrail, timeOfEntry } from './operations/trail.ts';

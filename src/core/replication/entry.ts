@@ -98,6 +98,10 @@ export function sizeOfEntry(bytes: Buffer, at: number): number | null {
   return reading.kind === 'entry' ? reading.entry.bytes.length : null;
 }
 
+/** Returns how many bytes `readEntry` needs for the entry with which these begin, as far as they tell. */
+export const neededBytes = (bytes: Buffer): number =>
+  ENTRY_HEAD_BYTES + (bytes.length < ENTRY_HEAD_BYTES ? 0 : bytes.readUInt32LE(8));
+
 function entryAt(bytes: Buffer, at: number, isChecked: boolean): EntryReading {
   if (bytes.length - at < ENTRY_HEAD_BYTES) return { kind: 'short' };
   const kind = kindOf(bytes.readUInt32LE(at + 12));

@@ -2,6 +2,7 @@
 export {
   claimIdIn,
   lastSeqOf,
+  neededBytes,
   ENTRY_HEAD_BYTES,
   openEntry,
   readEntries,

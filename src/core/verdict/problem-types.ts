@@ -1,4 +1,5 @@
 /** All problems, by the causes under which the API, events and metrics name them. */
+import { ARCHIVE_PROBLEMS } from './archive-problems.ts';
 import { BACKLOG_PROBLEMS } from './backlog-report.ts';
 import { BRANCH_PROBLEMS } from './branch-report.ts';
 import { CLIENT_PROBLEMS } from './client-problems.ts';
@@ -30,6 +31,7 @@ export const PROBLEM_GROUPS = [
   SESSION_PROBLEMS,
   LIMIT_PROBLEMS,
   BRANCH_PROBLEMS,
+  ARCHIVE_PROBLEMS,
   PROFILE_PROBLEMS,
   BOTH_PROFILES_PROBLEMS,
   UPGRADE_PROBLEMS,

@@ -45,6 +45,20 @@ export const readArchivedSegment = (path: string, onEntries: OnEntries): Promise
     }
   });
 
+/**
+ * Reads the entries up to the first one that is missing or damaged, and returns the position there; null if the header is
+ * damaged. The file may still grow. `onBytes` gets whole entries, which are valid until it has fulfilled.
+ */
+export const readSegmentStart = (
+  path: string,
+  onBytes: (bytes: Buffer) => Promise<void>,
+): Promise<JournalPosition | null> =>
+  withReader(path, async (reader) => {
+    const reading = await reader.header();
+    if (reading.kind !== 'header') return null;
+    return (await reader.entries(reading.size, reading.header.start, () => undefined, onBytes)).position;
+  });
+
 const startByName = (path: string): JournalPosition => ({
   ...journalStart,
   last: { ...journalStart.last, seq: seq((Number.parseInt(basename(path), 10) || 1) - 1) },

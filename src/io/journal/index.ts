@@ -11,8 +11,8 @@ export {
   remedyFor,
   storageErrorReason,
 } from './errors.ts';
-export { readArchivedSegment } from './archived-segment.ts';
+export { readArchivedSegment, readSegmentStart } from './archived-segment.ts';
 export { createJournal, openJournal, type JournalPaths } from './open-journal.ts';
-export { type JournalOptions } from './options.ts';
-export { segmentName } from './segment.ts';
+export { RETAIN_FOR_ARCHIVE, type JournalOptions } from './options.ts';
+export { Segment, segmentName } from './segment.ts';
 export { trimDamage } from './trim-damage.ts';

@@ -2,6 +2,8 @@
 import { size, type Options } from '../../base/index.ts';
 
 const MiB = 1024 * 1024;
+/** The default of `retain` while the pair has an archive. */
+export const RETAIN_FOR_ARCHIVE = 4096 * MiB;
 
 export const journalOptions = {
   segmentSize: size(
@@ -11,7 +13,7 @@ export const journalOptions = {
   ),
   retain: size(
     256 * MiB,
-    'Size of the journal that is kept even though the state already contains it. A server that was away then gets only what it missed, without a full synchronisation. When the disk is nearly full, less is kept.',
+    'Size of the journal that is kept even though the state already contains it. A server that was away then gets only what it missed, without a full synchronisation, and an archive has no gap. With an archive, the default is 4 GiB. When the disk is nearly full, less is kept.',
     { min: 0, max: 1024 * 1024 * MiB },
   ),
 } as const;

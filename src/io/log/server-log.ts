@@ -184,7 +184,7 @@ function onlyOnce<A extends unknown[]>(act: (...args: A) => void): (...args: A) 
 
 /** A log without a file, which continues if nothing reads it any more. */
 export function openConsoleLog(
-  server: 'primary' | 'secondary' | 'witness',
+  server: 'primary' | 'secondary' | 'witness' | 'archive',
   format: 'text' | 'json',
 ): ServerLog {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);

@@ -5,7 +5,7 @@
  * Source: PROTOCOL.md §2 Ack, Claim; REASONS.md A4, A7, B4.
  */
 import { assert, ByteWriter, required } from '../../base/index.ts';
-import type { OpOutcome } from '../../core/broker/index.ts';
+import { appendTrail, type OpOutcome } from '../../core/broker/index.ts';
 import {
   committedSeq,
   requiredSet,
@@ -33,6 +33,8 @@ export type ClaimWriterDeps = Omit<ProgressMonitorDeps, 'oldest'> &
     replica: Replica;
     /** As in `FormatsInUse`. */
     isCurrent: () => boolean;
+    /** True if entries get a trail. */
+    hasArchive?: (() => boolean) | undefined;
     /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
     written: (entries: readonly Entry[]) => void;
     /** Called when the commit index has advanced. */
@@ -89,6 +91,7 @@ export class ClaimWriter {
       isCurrent,
       isCommitted: () => replica.committedSeq >= replica.lastSeq,
       seal: (writer, steps) => {
+        if (deps.hasArchive?.() === true) appendTrail(writer, clock.wall());
         const entry = this.#seal(writer, 'batch');
         this.#bytes += entry.bytes.length;
         this.pendingSteps += steps;
@@ -259,7 +262,8 @@ export class ClaimWriter {
       this.#pending = this.#pending.slice(this.#head);
       this.#head = 0;
     }
-    assert(outcomes.length === oldest.callbacks.length, 'one outcome for each operation');
+    const trails = outcomes.length - oldest.callbacks.length;
+    assert(trails === 0 || trails === 1, 'one outcome for each operation');
     oldest.callbacks.forEach((done, n) => {
       const outcome = outcomes[n];
       if (done !== null && outcome !== undefined) done(outcome);

@@ -6,3 +6,4 @@ export type { UpgradePeer } from './formats-in-use.ts';
 export type { CopyObstacle } from './copy-attempts.ts';
 export { CHECK_RESULTS, StoreCheck } from './store-check.ts';
 export { copyBefore, entriesAfter } from './store-copy.ts';
+export { appliedEntries, offeredJournal } from './applied-entries.ts';

@@ -17,7 +17,15 @@ const THROTTLING_MS = 2_000;
 
 export type LeaderDeps = Pick<
   ClaimWriterDeps,
-  'replica' | 'clock' | 'log' | 'times' | 'isCurrent' | 'shrinkOutlook' | 'whyLeftOut' | 'waitForCapacity'
+  | 'replica'
+  | 'clock'
+  | 'log'
+  | 'times'
+  | 'isCurrent'
+  | 'hasArchive'
+  | 'shrinkOutlook'
+  | 'whyLeftOut'
+  | 'waitForCapacity'
 > &
   Readonly<{
     pingIntervalMs: number;

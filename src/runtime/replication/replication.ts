@@ -44,6 +44,7 @@ export type ReplicationDeps = Omit<ReplicaDeps, 'events'> &
   Readonly<{
     formats: Formats;
     holdsUpgrade: FormatsInUseDeps['holdsUpgrade'];
+    hasArchive?: LeaderDeps['hasArchive'];
     /** Gets the time that each append to the journal has taken. */
     appended?: ((ms: number) => void) | undefined;
     times: ProgressTimes &
@@ -129,6 +130,7 @@ export class Replication {
       pingIntervalMs: times.pingInterval,
       waitForCapacity: () => this.#checkpointer.waitForCapacity(),
       isCurrent: () => this.formats.isCurrent,
+      hasArchive: deps.hasArchive,
       isPeerShort: () => this.#lowDisk?.isPeerAloneShort ?? false,
       checkpoint: () => this.#checkpointer.checkpoint(),
     };

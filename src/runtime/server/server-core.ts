@@ -112,6 +112,8 @@ export type ServerSettings = Readonly<{
   virtualTopicOf?: VirtualTopics | undefined;
   /** The simulator lowers it. */
   commitPartCopies?: number | undefined;
+  /** Absent: it has none. */
+  hasArchive?: () => boolean;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -206,6 +208,7 @@ export class ServerCore {
       log,
       formats,
       holdsUpgrade: settings.holdsUpgrade,
+      hasArchive: settings.hasArchive,
       program: settings.program,
       stackOf: ports.stackOf,
       appended: ports.appended,

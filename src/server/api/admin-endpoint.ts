@@ -36,6 +36,7 @@ type EndpointDefinition<
   Q extends string,
 > = Readonly<{
   role: EndpointSchema['role'];
+  isForArchives?: true;
   uses?: (body: ApiRequestBody<T>) => readonly QueueUse[] | null;
   meaning: string;
   query?: Readonly<Record<Q, string>>;
@@ -76,6 +77,7 @@ export function endpoint<
   const query = definition.query ?? ({} as Record<Q, string>); // Without a query, Q is never.
   const shape = {
     role,
+    isForArchives: definition.isForArchives,
     uses: definition.uses as EndpointSchema['uses'], // It gets only bodies of `requestSchema`.
     meaning,
     query,

@@ -7,6 +7,7 @@ import { endpoint } from './admin-endpoint.ts';
 export const backupEndpoint = endpoint({
   // The copy contains the messages of all clients.
   role: 'decide',
+  isForArchives: true,
   meaning: 'Returns a copy of the store, for `lockstep restore`.',
   responseSchema: 'application/octet-stream',
   handle: async ({ profile, replication, pair, openLineProbe, clock, log }, _, { isLocal }) => {

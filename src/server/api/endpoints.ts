@@ -12,6 +12,7 @@ import { accessChangeEndpoint, accessEndpoint } from './access.ts';
 import { accessPreviewEndpoint } from './access-preview.ts';
 import { accessRulesEndpoint } from './access-rules.ts';
 import { applyEndpoint } from './apply.ts';
+import { archiveEndpoint, journalEndpoint } from './archive.ts';
 import { backupEndpoint } from './backup.ts';
 import { certificateEndpoint } from './certificate.ts';
 import { browseEndpoint, payloadEndpoint } from './browse.ts';
@@ -153,6 +154,8 @@ export const endpoints = {
   'POST /salvage': salvageEndpoint,
   'POST /salvage-decision': salvageDecisionEndpoint,
   'POST /backup': backupEndpoint,
+  'POST /archive': archiveEndpoint,
+  'GET /journal': journalEndpoint,
   'POST /operators': operatorChangeEndpoint,
   'POST /profile': profileChangeEndpoint,
   'POST /apply': applyEndpoint,

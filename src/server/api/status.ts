@@ -62,6 +62,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
   const sessionQueues = server.queueMonitor.report;
   const failedChecks = server.guard.failures;
   const xaBranches = branchReport(server.broker);
+  const archives = server.archives.statuses();
   const current = status.current();
   const cost = costOfStop(current, null);
   return {
@@ -101,6 +102,7 @@ function statusWith(server: ServerContext, { queues, moreQueues }: ListedQueues)
     ...(server.directory.status === null ? {} : { ldap: server.directory.status }),
     ...(waitingProducers.length === 0 ? {} : { waitingProducers }),
     ...(unsentAlerts.length === 0 ? {} : { unsentAlerts }),
+    ...(archives.length === 0 ? {} : { archives }),
     problemsSince: server.problems.since,
     integrity: integrityReportOf(server),
     ...(salvage.length === 0 ? {} : { salvage }),

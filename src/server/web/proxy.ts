@@ -23,6 +23,8 @@ const BLOCKED_ROUTES = [
   'POST /replace',
   'POST /ca-key',
   'POST /backup',
+  'POST /archive',
+  'GET /journal',
   'POST /salvage',
   'POST /salvage-decision',
   'POST /store-cut',

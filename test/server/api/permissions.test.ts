@@ -34,7 +34,7 @@ const TABLE: Row[] = [
     /clients /user-traffic /client-waits /queues /access /services /forwards /triggers
     /repositories /store /salvage /operators /profile /certificate /transactions`,
   ),
-  ...each('GET', 'decide', '/topics /store-cut'),
+  ...each('GET', 'decide', '/topics /store-cut /journal'),
   ...each('POST', 'member run decide', '/registry'),
   ...each(
     'POST',
@@ -48,7 +48,7 @@ const TABLE: Row[] = [
     `/directory-test /stop /force-active /replace /ca-key /access /access-rules /access-preview /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
     /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
-    /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions`,
+    /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions /archive`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [
     [route, READ, { source: 'queue', name: 'A.1' }],

@@ -10,7 +10,7 @@ const QUEUE = '(queues|queueSettings).*';
 const HARMLESS = {
   'concerns the servers or their operators, and no client': [
     'server|kind|pair|enterprise|peer|backchannel|lock|gateway|store|journal|clientNetwork|admin|web|log|timing',
-    'services|registry|mail|triggers|repositories|swaps|synchronisation',
+    'archives|services|registry|mail|triggers|repositories|swaps|synchronisation',
   ],
   'a wrong value is refused before the change': [
     '(tls|listeners.more.*).(keyFile|keyPassphrase)|addresses.*.interface',

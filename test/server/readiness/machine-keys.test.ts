@@ -37,6 +37,7 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['repositories.*.ignore', 'repositories.*.swap', 'repositories.*.swapIn', 'swaps.*.*'],
   ],
   'A server does not start, or does not join, with a wrong one.': [
+    'archives.*.secret',
     ...['pair.secret', 'pair.otherSecret', 'tls.keyPassphrase', 'listeners.more.*.keyPassphrase'],
   ],
   'It is used only at the start, and a takeover does not need it.': [

@@ -18,7 +18,7 @@ const REASONS: Readonly<Record<string, string>> = {
     managedQueues familiesPerUser groupsPerUser patternsPerOperator userNameBytes groupNameBytes ruleFilterBytes rulePatternBytes
     access ldap amqp.xaRecoveryUsers`,
   'It does not concern clients.': `enterprise store journal web log timing services addresses mail triggers
-    forwards repositories swaps synchronisation`,
+    archives forwards repositories swaps synchronisation`,
 };
 
 const KEYS = [...LIMIT_OPTIONS.keys(), ...Object.keys(LIMITS)];

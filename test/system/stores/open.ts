@@ -48,6 +48,12 @@ export async function startByForce(pair: PairUnderTest, name: ServerName): Promi
   expect(await pair.waitUntilProtected()).toMatchObject({ active: name });
 }
 
+/** Restores a backup to the primary, and starts the pair with it. No server may run. */
+export async function startRestored(pair: PairUnderTest, file: string): Promise<void> {
+  expect(await pair.run('restore', 'primary', [file, '--replace'])).toMatchObject({ code: 0 });
+  await startByForce(pair, 'primary');
+}
+
 /** Waits until both stores use these formats. */
 export async function expectFormats(
   pair: PairUnderTest,

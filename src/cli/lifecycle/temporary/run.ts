@@ -1,13 +1,16 @@
 /** Runs a temporary pair from its start to its removal. */
+import { randomBytes } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { errorText, required } from '../../../base/index.ts';
 import { platform } from '../../../io/platform/index.ts';
 import type { Profile } from '../../../profile/index.ts';
+import type { ServerStatus } from '../../../reports/index.ts';
 import { CliError, cliErrors, lockstepCodeOf } from '../../errors.ts';
 import { exitCode } from '../../exit-codes.ts';
 import { onSignals, STOP_SIGNALS } from '../../terminal/signals.ts';
+import { archiveSetting, prepareArchive } from '../local-archive.ts';
 import { watchCaller } from './caller.ts';
 import { startCleaner, type Cleaner } from './cleaner.ts';
 import { keepLog, type KeptLog } from './kept-log.ts';
@@ -26,6 +29,7 @@ type TemporaryRequest = Readonly<{
   sets: readonly string[];
   command: readonly string[];
   isVerbose: boolean;
+  hasArchive: boolean;
   logDirectory: string | undefined;
 }>;
 
@@ -34,6 +38,8 @@ type StopRequests = Readonly<{ asked: Promise<NodeJS.Signals>; forced: Promise<v
 
 type RunningPair = Readonly<{
   directory: string;
+  /** The directory of its archive. */
+  archive: string | undefined;
   profiles: readonly Profile[];
   servers: TemporaryServers;
   cleaner: Cleaner;
@@ -45,6 +51,7 @@ export async function runTemporaryPair({
   sets,
   command,
   isVerbose,
+  hasArchive,
   logDirectory,
 }: TemporaryRequest): Promise<number> {
   platform.requireLocks();
@@ -54,13 +61,17 @@ export async function runTemporaryPair({
   const cleaner = startCleaner(directory);
   let servers: TemporaryServers | null = null;
   try {
-    const profiles = await writeProfiles(directory, ports, sets).catch(throwUnwritable);
+    const archive = hasArchive ? join(directory, 'archive') : undefined;
+    const own = hasArchive ? [archiveSetting(`s${randomBytes(18).toString('hex')}`)] : [];
+    const profiles = await writeProfiles(directory, ports, [...own, ...sets]).catch(throwUnwritable);
+    const archiveArgs =
+      archive === undefined ? null : await prepareArchive(required(profiles[0], 'a profile'), archive);
     const log = logDirectory === undefined ? null : await keepLog(logDirectory, basename(directory));
-    servers = startServers(directory, cleaner, (line) => {
+    servers = startServers(directory, archiveArgs, cleaner, (line) => {
       log?.write(line);
       if (isVerbose) console.error(line);
     });
-    return await usePair({ directory, profiles, servers, cleaner, log }, command, stop);
+    return await usePair({ directory, archive, profiles, servers, cleaner, log }, command, stop);
   } finally {
     await servers?.kill();
     await cleaner.cleanUp();
@@ -68,14 +79,23 @@ export async function runTemporaryPair({
 }
 
 async function usePair(
-  { directory, profiles, servers, cleaner, log }: RunningPair,
+  { directory, archive, profiles, servers, cleaner, log }: RunningPair,
   command: readonly string[],
   stop: StopRequests,
 ): Promise<number> {
   const unlessFailed = <T>(...ends: Promise<T>[]): Promise<T> =>
     Promise.race([...ends, servers.failed.then((error) => Promise.reject(error))]);
   const starting = new AbortController();
-  const protectedPair = waitForPair(required(profiles[0], 'a profile'), activeOfProtected, starting.signal);
+  const isArchived = ({ archives = [] }: ServerStatus): boolean =>
+    archive === undefined || archives.some(({ report }) => typeof report?.coversFrom === 'number');
+  const protectedPair = waitForPair(
+    required(profiles[0], 'a profile'),
+    (statuses) => {
+      const found = activeOfProtected(statuses);
+      return found !== null && isArchived(found) ? found : null;
+    },
+    starting.signal,
+  );
   const active = await unlessFailed<Awaited<typeof protectedPair> | NodeJS.Signals>(
     protectedPair,
     stop.asked,
@@ -85,7 +105,14 @@ async function usePair(
 
   const urls = urlsOf(active.server === 'primary' ? profiles : profiles.toReversed());
   const pids = servers.pids();
-  const about = { profile: directory, pid: process.pid, active: active.server, pids, log: log?.file };
+  const about = {
+    profile: directory,
+    pid: process.pid,
+    active: active.server,
+    pids,
+    archive,
+    log: log?.file,
+  };
   process.stdout.write(`${JSON.stringify({ ...urls, ...about })}\n`);
   if (command.length === 0) return unlessFailed(stop.asked.then(() => exitCode('done')));
 
@@ -93,6 +120,7 @@ async function usePair(
     ...variablesOf(urls),
     LOCKSTEP_PROFILE: directory,
     LOCKSTEP_HOME: directory,
+    ...(archive === undefined ? {} : { LOCKSTEP_ARCHIVE_DIRECTORY: archive }),
     LOCKSTEP_PRIMARY_PID: String(pids.primary),
     LOCKSTEP_SECONDARY_PID: String(pids.secondary),
   };

@@ -17,18 +17,19 @@ export type TemporaryServers = Readonly<{
   kill: () => Promise<void>;
 }>;
 
-/** `print`: gets each line of their consoles. */
+/** `archive`: the arguments of an archive to run too. `print`: gets each line of their consoles. */
 export function startServers(
   directory: string,
+  archive: readonly string[] | null,
   cleaner: Cleaner,
   print: (line: string) => void,
 ): TemporaryServers {
   const lines: string[] = [];
   const errorOf = (what: string, exit = exitCode('fault')): CliError =>
     new CliError('LS_CLI_TEMPORARY', cliErrors.LS_CLI_TEMPORARY(what, lines), exit);
-  const children = SERVERS.map((server) => ({
+  const children = [...SERVERS, ...(archive === null ? [] : (['archive'] as const))].map((server) => ({
     server,
-    child: startChildServer(server, ['--profile', directory], {
+    child: startChildServer(server, (server === 'archive' && archive) || ['--profile', directory], {
       // The warm-up would take CPU time from the test, to save milliseconds in a takeover.
       environment: { LOCKSTEP_HOME: directory, LOCKSTEP_WARM_UP: process.env['LOCKSTEP_WARM_UP'] ?? 'no' },
       print: (line) => {
@@ -36,7 +37,7 @@ export function startServers(
         print(line);
       },
       restartsAfter: ({ code, signal }) => signal !== null || code === exitCode('done'),
-      staysOff: () => isLeftOff(directory, server),
+      staysOff: () => server !== 'archive' && isLeftOff(directory, server),
       // A server's children end by themselves, and its warden must live to end the services.
       onStart: (started) => cleaner.add(started, 'process'),
     }),

@@ -1,0 +1,14 @@
+/** The archives that may follow the pair. Profile section `archives`. Source: docs/operate/archive.md. */
+import { named, text } from '../base/index.ts';
+
+export const archivesOption = named(
+  {
+    secret: text(
+      '',
+      "Secret from which the archive's key is derived. Use at least 20 random characters. It does not change with pair.secret.",
+      { form: 'secret', relation: 'same' },
+    ),
+  },
+  'Archives that may copy the journal and backups, by name. docs/operate/archive.md shows how to set one up.',
+  { relation: 'same', countMax: 8 },
+);

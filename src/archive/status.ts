@@ -1,0 +1,61 @@
+/** What an archive says about itself: to the servers, and through a file to `lockstep archive status`. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { isLocked, PRIVATE_FILE, platform } from '../io/platform/index.ts';
+import { timestamp, type ArchiveReport } from '../reports/index.ts';
+import { readJson, readTimelines, requireArchive, sizeOf, UNFINISHED, type Timeline } from './directory.ts';
+
+const STATUS_FILE = 'status.json';
+/** A report has no longer texts. */
+const TEXT_MAX = 1_000;
+
+const progressSchema = z.object({
+  at: timestamp,
+  pair: z.string(),
+  archive: z.string(),
+  lagMs: z.number(),
+  stopped: z.string().nullable(),
+  /** Why each server that does not answer doesn't. */
+  unreachable: z.array(z.string()),
+});
+export type ArchiveProgress = Readonly<z.infer<typeof progressSchema>>;
+
+export function reportOf(
+  timelines: readonly Timeline[],
+  { entry, lagMs, stopped }: Pick<ArchiveReport, 'entry' | 'lagMs' | 'stopped'>,
+): ArchiveReport {
+  const bases = timelines.flatMap((timeline) => timeline.bases);
+  const check = bases.findLast((base) => base.check !== null)?.check;
+  return {
+    ...{ entry, lagMs },
+    stopped: stopped?.slice(0, TEXT_MAX) ?? null,
+    coversFrom: bases[0]?.at ?? null,
+    bytes: sizeOf(timelines),
+    lastGap: timelines.at(-1)?.facts.gap ?? null,
+    lastCheck: check ? { at: check.at, failure: check.failure?.slice(0, TEXT_MAX) ?? null } : null,
+    shortenedAt: timelines.at(-1)?.facts.shortenedAt ?? null,
+  };
+}
+
+export async function writeProgress(directory: string, progress: ArchiveProgress): Promise<void> {
+  const path = join(directory, STATUS_FILE);
+  await writeFile(path + UNFINISHED, JSON.stringify(progress), { mode: PRIVATE_FILE });
+  await platform.rename(path + UNFINISHED, path);
+}
+
+export type LocalStatus = Readonly<{
+  isRunning: boolean;
+  /** As last written; null if it is missing. */
+  progress: ArchiveProgress | null;
+  timelines: readonly Timeline[];
+}>;
+
+export async function readLocalStatus(directory: string): Promise<LocalStatus> {
+  await requireArchive(directory);
+  return {
+    isRunning: isLocked(join(directory, 'server.lock')),
+    progress: await readJson(join(directory, STATUS_FILE), progressSchema),
+    timelines: await readTimelines(directory),
+  };
+}

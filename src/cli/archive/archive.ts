@@ -1,0 +1,86 @@
+/** The commands for an archive. Each loads its code only when it runs. Source: docs/operate/archive.md. */
+import { resolve } from 'node:path';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { parseQuantity, SIZE_UNITS } from '../../base/index.ts';
+import { platform } from '../../io/platform/index.ts';
+import { withProfile, type TargetOptions } from '../target-options.ts';
+import { parseCertainTimeSpan } from '../terminal/duration.ts';
+import type { BackupOptions } from './backup.ts';
+import { parseBefore } from './moment.ts';
+import type { ServeOptions } from './serve.ts';
+
+const KEEP_MS = 14 * 86_400_000;
+const SIZE_MIN = 1024 * 1024;
+
+type DirectoryOption = Readonly<{ directory: string }>;
+
+export function addArchiveCommand(program: Command): void {
+  const group = program
+    .command('archive')
+    .description('run and use an archive, from which the pair can be restored to any moment');
+  withDirectory(group.command('status', { isDefault: true }))
+    .description('show what the archive on this machine covers; exit with 0 only if it is current and whole')
+    .option('--json', 'print everything as one JSON object', false)
+    .action(async (options: DirectoryOption & { json: boolean }) =>
+      (await import('./show-status.ts')).showStatus(options),
+    );
+  withDirectory(group.command('serve'))
+    .description('run the archive in the foreground')
+    .argument('<file>', 'file written by `lockstep archive file`')
+    .addOption(
+      new Option('--keep <time>', 'how far back a restore must be possible')
+        .env('LOCKSTEP_ARCHIVE_KEEP')
+        .argParser(parseCertainTimeSpan)
+        .default(KEEP_MS, '14d'),
+    )
+    .addOption(
+      new Option('--size-max <size>', 'delete earlier to stay below this size; default: half of the disk')
+        .env('LOCKSTEP_ARCHIVE_SIZE_MAX')
+        .argParser(parseSize),
+    )
+    .action(async (file: string, options: ServeOptions) =>
+      process.exit(await (await import('./serve-archive.ts')).serveArchive(file, options)),
+    );
+  withDirectory(group.command('backup'))
+    .description('write the state at any moment as a backup, for `lockstep restore`')
+    .option(
+      '--before <moment>',
+      'a time such as "2027-01-05 14:03" or 14:03, or the number of an entry; default: take everything',
+      parseBefore,
+    )
+    .option('--timeline <number>', 'use only this timeline, if an entry is in several', parseTimeline)
+    .requiredOption('--output <file>', 'backup file')
+    .action(async (options: BackupOptions) => (await import('./backup.ts')).writeBackup(options));
+  withDirectory(group.command('verify'))
+    .description('read the whole archive, and test a restore from each base backup to the next')
+    .action(async (options: DirectoryOption) => (await import('./verify.ts')).verifyArchive(options));
+  withProfile(group.command('file'))
+    .description('on a server: write the file with which an archive connects to the pair')
+    .argument('<name>', 'name of the archive in the profile')
+    .argument('[file]', 'where to write it; - prints it', 'for-archive.yaml')
+    .action(async (name: string, file: string, options: TargetOptions) => {
+      const server = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
+      await (await import('./access-file.ts')).writeAccessFile(name, file, server, options);
+    });
+}
+
+const withDirectory = (command: Command): Command =>
+  command.addOption(
+    new Option('--directory <path>', 'directory of the archive')
+      .env('LOCKSTEP_ARCHIVE_DIRECTORY')
+      .argParser((typed) => resolve(typed))
+      .default(`${platform.directories(process.env).machine.state}-archive`),
+  );
+
+function parseSize(typed: string): number {
+  const [bytes, ...others] = /[a-z]/i.test(typed) ? parseQuantity(typed, SIZE_UNITS, 1) : [];
+  if (bytes === undefined || others.length > 0 || bytes < SIZE_MIN)
+    throw new InvalidArgumentError('Use a size of at least 1 MiB, such as 500GiB.');
+  return bytes;
+}
+
+function parseTimeline(typed: string): number {
+  if (!/^\d+$/.test(typed.trim()))
+    throw new InvalidArgumentError('Use a number from lockstep archive status.');
+  return Number(typed);
+}

@@ -1,0 +1,78 @@
+/** Shows the state of the archive on this machine, from its files. */
+import { readLocalStatus, sizeOf, type LocalStatus, type Timeline } from '../../archive/index.ts';
+import { bytesText, dateText, durationText, roundedTimeText, zonedText } from '../../base/index.ts';
+import { exitCode } from '../exit-codes.ts';
+import { jsonText } from '../terminal/json-text.ts';
+
+/** The archive asks the active server each second. */
+const CURRENT_MS = 5_000;
+const LABEL_WIDTH = 13;
+
+type State = 'CURRENT' | 'BEHIND' | 'STOPPED' | 'NOT RUNNING';
+
+export async function showStatus({
+  directory,
+  json,
+}: Readonly<{ directory: string; json: boolean }>): Promise<void> {
+  const status = await readLocalStatus(directory);
+  const report = summaryOf(status, Date.now());
+  const isWell = report.state === 'CURRENT' && report.failedChecks.length === 0;
+  process.exitCode = exitCode(!status.isRunning ? 'silent' : isWell ? 'done' : 'thoughtful');
+  if (json) return console.log(jsonText({ directory, ...report }));
+  for (const [label, text] of linesOf(report)) console.log(label.padEnd(LABEL_WIDTH) + text);
+}
+
+function summaryOf({ isRunning, progress, timelines: all }: LocalStatus, now: number) {
+  const timelines = all.filter(({ bases }) => bases.length > 0);
+  const lagMs = progress && timelines.length > 0 ? Math.max(0, now - progress.at) + progress.lagMs : null;
+  const stopped = isRunning ? (progress?.stopped ?? null) : null;
+  const state: State = !isRunning
+    ? 'NOT RUNNING'
+    : stopped !== null
+      ? 'STOPPED'
+      : (lagMs ?? Infinity) < CURRENT_MS
+        ? 'CURRENT'
+        : 'BEHIND';
+  const checks = timelines.flatMap(({ bases }) => bases).flatMap(({ check }) => check ?? []);
+  return {
+    ...{ state, lagMs, stopped },
+    pair: progress?.pair ?? null,
+    archive: progress?.archive ?? null,
+    unreachable: isRunning ? (progress?.unreachable ?? []) : [],
+    bytes: sizeOf(all),
+    timelines: timelines.map(rangeOf),
+    verifiedAt: checks.findLast(({ failure }) => failure === null)?.at ?? null,
+    failedChecks: checks.flatMap(({ at, failure }) => (failure === null ? [] : { at, why: failure })),
+  };
+}
+
+const rangeOf = ({ number, bases: [first], facts: { complete, gap } }: Timeline) => ({
+  number,
+  from: first?.at ?? 0,
+  until: Math.max(complete.at, first?.at ?? 0),
+  firstEntry: (first?.seq ?? 0) + 1,
+  lastEntry: complete.seq,
+  gapBefore: gap,
+});
+
+function linesOf(report: ReturnType<typeof summaryOf>): (readonly [label: string, text: string])[] {
+  const { state, lagMs, stopped, timelines, verifiedAt } = report;
+  const lag = lagMs === null ? null : lagMs < 60_000 ? roundedTimeText(lagMs) : durationText(lagMs);
+  const names = report.pair === null ? '' : `archive ${report.archive} of ${report.pair}, `;
+  return [
+    [
+      state,
+      `${names}${lag === null ? 'without a base backup yet' : `${lag} behind`}, ${bytesText(report.bytes)}`,
+    ],
+    ...(stopped === null ? [] : [['cause', stopped] as const]),
+    ...report.unreachable.map((why) => ['server', why] as const),
+    ...timelines.flatMap(({ number, from, until, gapBefore: gap }, index) => [
+      ...(gap === null || index === 0
+        ? []
+        : [['gap', `${dateText(gap.from)} to ${dateText(gap.to)}, because ${gap.why}`] as const]),
+      ['covers', `${zonedText(from)} to ${zonedText(until)} (timeline ${number})`] as const,
+    ]),
+    ['verified', verifiedAt === null ? 'not yet' : dateText(verifiedAt)],
+    ...report.failedChecks.map(({ at, why }) => ['failed', `${dateText(at)}: ${why}`] as const),
+  ];
+}
