@@ -25,7 +25,7 @@ export function layOut(tree: string, root: string): void {
   run('cp', ['-al', tree, join(root, 'usr/lib/lockstep/package')]);
   mkdirSync(join(root, 'usr/bin'), { recursive: true });
   symlinkSync('../lib/lockstep/current/bin/lockstep', join(root, 'usr/bin/lockstep'));
-  for (const unit of ['lockstep.service', 'lockstep-witness.service'])
+  for (const unit of ['lockstep.service', 'lockstep-witness.service', 'lockstep-archive.service'])
     put(system(unit), `usr/lib/systemd/system/${unit}`);
   const template = join(root, 'usr/lib/systemd/system/lockstep@.service');
   writeFileSync(template, templateFrom(readFileSync(system('lockstep.service'), 'utf8')));

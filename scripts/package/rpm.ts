@@ -53,6 +53,7 @@ cp -al ${root}/. %{buildroot}
 /usr/lib/systemd/system/lockstep.service
 /usr/lib/systemd/system/lockstep@.service
 /usr/lib/systemd/system/lockstep-witness.service
+/usr/lib/systemd/system/lockstep-archive.service
 /usr/share/doc/lockstep
 %config(noreplace) ${CONFIGURATION}
 

@@ -5,12 +5,11 @@ set -e
 version=@VERSION@
 programs=/usr/lib/lockstep
 
-getent group lockstep >/dev/null || groupadd --system lockstep
-getent passwd lockstep >/dev/null ||
-  useradd --system --gid lockstep --home-dir /var/lib/lockstep --no-create-home --shell /usr/sbin/nologin lockstep
-getent group lockstep-witness >/dev/null || groupadd --system lockstep-witness
-getent passwd lockstep-witness >/dev/null ||
-  useradd --system --gid lockstep-witness --home-dir /var/lib/lockstep-witness --no-create-home --shell /usr/sbin/nologin lockstep-witness
+for user in lockstep lockstep-witness lockstep-archive; do
+  getent group "$user" >/dev/null || groupadd --system "$user"
+  getent passwd "$user" >/dev/null ||
+    useradd --system --gid "$user" --home-dir "/var/lib/$user" --no-create-home --shell /usr/sbin/nologin "$user"
+done
 
 # Creates missing directories. Existing ones keep their owner and permissions.
 directory() { # <path> <owner> <mode>
@@ -35,14 +34,16 @@ done
 
 [ ! -d /run/systemd/system ] || systemctl daemon-reload
 
-# Restarts the witness. Its pairs stay in service without it.
-if [ -d /run/systemd/system ] && systemctl --quiet is-active lockstep-witness; then
-  systemctl restart lockstep-witness && echo "lockstep: the witness was restarted with $version." ||
-    echo 'lockstep: the witness could not be restarted. See: journalctl -u lockstep-witness' >&2
-fi
+# Restarts the witness and the archive. Their pairs stay in service without them.
+for name in witness archive; do
+  if [ -d /run/systemd/system ] && systemctl --quiet is-active "lockstep-$name"; then
+    systemctl restart "lockstep-$name" && echo "lockstep: the $name was restarted with $version." ||
+      echo "lockstep: the $name could not be restarted. See: journalctl -u lockstep-$name" >&2
+  fi
+done
 
 if [ ! -e /etc/lockstep/server.env ] && ! ls /etc/lockstep/pairs/*/server.env >/dev/null 2>&1; then
-  [ -d /var/lib/lockstep-witness ] || {
+  [ -d /var/lib/lockstep-witness ] || [ -d /var/lib/lockstep-archive ] || {
     echo 'lockstep: installed, and nothing was started. Next: lockstep init; then: systemctl enable --now lockstep'
     echo 'lockstep: on a witness instead: lockstep witness add for-witness.yaml; then: systemctl enable --now lockstep-witness'
   }

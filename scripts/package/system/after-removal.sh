@@ -20,3 +20,5 @@ rmdir "$home" 2>/dev/null || [ ! -d "$home" ] ||
   echo "lockstep: the stores are still in $home, with all queued messages. Delete them once you no longer need them."
 [ ! -d /var/lib/lockstep-witness ] ||
   echo 'lockstep: the records and keys of the witness are still in /var/lib/lockstep-witness. Delete them once no pair needs them.'
+[ ! -d /var/lib/lockstep-archive ] ||
+  echo 'lockstep: the archive is still in /var/lib/lockstep-archive, with all its messages. Delete it once you no longer need it.'
