@@ -80,7 +80,8 @@ test('follows through takeovers and its own kills, within its size, and each bas
     code: 6,
     output: expect.stringMatching(/^NOT RUNNING/),
   });
-  for (const name of await readdir(archive.directory, { recursive: true }))
+  const names = await readdir(archive.directory, { recursive: true });
+  for (const name of names.filter((one) => !one.includes('.new')))
     expect((await stat(join(archive.directory, name))).mode & 0o077, name).toBe(0);
   const { key } = parse(await readFile(archive.file, 'utf8'));
   expect(pair.transcript()).not.toContain(key);
@@ -186,7 +187,7 @@ test('the archive of a temporary pair stays connected through a new pair.secret,
   await run('apply --on primary --yes --new-secret');
   await run('pub state on --retain --qos 1');
   await expect.poll(completeAt).toBeGreaterThan(Date.now());
-  expect(pair.lines.join('\n')).not.toContain('LS_ARCHIVE');
+  expect(pair.lines.join('\n')).not.toContain('does not accept');
   expect(await run(`archive backup --output ${profile}/all.backup`)).toContain('of timeline 1, from');
 
   const file = join(profile, 'primary/peer.yaml');

@@ -61,7 +61,9 @@ for (const { hasFaults, tags } of FORMS)
         'inactive\ndisabled\n',
       );
       expect(
-        await machine.runOrThrow('systemd-analyze verify lockstep.service lockstep@line-2.service'),
+        await machine.runOrThrow(
+          'systemd-analyze verify lockstep.service lockstep@line-2.service lockstep-archive.service',
+        ),
       ).toBe('');
       expect(
         await machine.runOrThrow("stat -c '%a %U:%G' /etc/lockstep /var/lib/lockstep /var/log/lockstep"),
