@@ -7,7 +7,7 @@ import { withProfile, type TargetOptions } from '../target-options.ts';
 import { parseCertainTimeSpan } from '../terminal/duration.ts';
 import type { BackupOptions } from './backup.ts';
 import { parseBefore } from './moment.ts';
-import type { ServeOptions } from './serve.ts';
+import type { ServeOptions } from './serve-archive.ts';
 
 const KEEP_MS = 14 * 86_400_000;
 const SIZE_MIN = 1024 * 1024;
