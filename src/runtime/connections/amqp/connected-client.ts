@@ -24,7 +24,7 @@ const NUMBER_BYTES = 6;
 
 export type ConnectedClientDeps = JmsClientDeps &
   Readonly<{
-    engine: Pick<AmqpConnection, 'hasUnfinished'>;
+    engine: Pick<AmqpConnection, 'hasUnfinished' | 'flush'>;
     open: AmqpOpen;
     /** Returns the clients with the same container ID, including this one. */
     siblings: () => readonly JmsClient[];
