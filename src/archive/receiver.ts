@@ -221,6 +221,8 @@ export class Receiver {
     const number = (previous?.number ?? 0) + 1;
     this.writer = await TimelineWriter.create(directory, { number, facts }, base, segmentBytes);
     this.#pairId = base.head.pairId;
+    // The new history may never reach their entries.
+    this.#waiting = [];
     this.failure = null;
     log.write({ level: 'info', text: `Timeline ${number} starts with a base backup as of entry ${seq}` });
     if (gap === null) return;
