@@ -1,7 +1,7 @@
 /** Restores a base backup into a temporary store, and applies entries to it with the servers' own broker. */
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Broker, timeOfEntry } from '../core/broker/index.ts';
+import { Broker, timeOfEntry, type QueueObserver } from '../core/broker/index.ts';
 import { covers, FORMATS, higherOf, type StoreFormats } from '../core/pair/index.ts';
 import { positionAfter, type Entry, type JournalPosition } from '../core/replication/index.ts';
 import { platform } from '../io/platform/index.ts';
@@ -25,6 +25,8 @@ export type StateRequest = Readonly<{
   through: number;
   scratch: string;
   progress?: Progress | undefined;
+  /** Is told what the entries after the base backup do. */
+  observer?: QueueObserver | undefined;
 }>;
 
 export type RestoredState = Readonly<{
@@ -56,7 +58,7 @@ export async function withRestoredState<T>(
 }
 
 async function restore(
-  { timeline, base, through, scratch, progress }: StateRequest,
+  { timeline, base, through, scratch, progress, observer }: StateRequest,
   store: StateStore,
 ): Promise<RestoredState> {
   const head = await readBackupHead(base.path);
@@ -72,6 +74,7 @@ async function restore(
   const state = { position: head.origin as JournalPosition, unsaved: 0, lastBatch: null as Entry | null };
   const broker = new Broker();
   broker.load(store);
+  broker.observeQueues(observer ?? null);
   broker.headers.epochs = () => state.position.epochs;
   broker.damage.onFound = ({ why }) => {
     throw archiveError('LS_ARCHIVE_DAMAGED', base.path, why);

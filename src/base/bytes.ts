@@ -77,6 +77,15 @@ export class ByteWriter {
     return this.u32(value >>> 0).u32(Math.floor(value / 0x1_0000_0000));
   }
 
+  /** Writes an integer up to 2^53 - 1 in as few bytes as it needs, with seven bits in each, the lowest first. */
+  varint(value: number): this {
+    this.#ensureCapacity(8);
+    let rest = value;
+    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.#buffer[this.#end++] = (rest & 0x7f) | 0x80;
+    this.#buffer[this.#end++] = rest;
+    return this;
+  }
+
   bytes(value: Uint8Array): this {
     this.u32(value.length);
     return this.raw(value);
@@ -160,6 +169,14 @@ export class ByteReader {
 
   u64(): number {
     return u64At(this.#bytes, this.#advance(8));
+  }
+
+  varint(): number {
+    for (let value = 0, factor = 1; ; factor *= 0x80) {
+      const byte = this.u8();
+      value += (byte & 0x7f) * factor;
+      if (byte < 0x80) return value;
+    }
   }
 
   bytes(): Buffer {

@@ -8,6 +8,7 @@
 import { assert, isBug, type PairLimit, type SlicedWork } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { DamagedQueues } from './damaged-queues.ts';
+import { Observation, type QueueObserver } from './observer.ts';
 import { OpApplier } from './op-applier.ts';
 import { ConsumerFactory } from './consumer-factory.ts';
 import { costOf } from './cost.ts';
@@ -218,10 +219,14 @@ export class Broker {
     const outcomes: OpOutcome[] = [];
     let index = 0;
     let op: Op | null = null;
+    const { observation } = this.#state.checkpoints;
     this.damage.isApplying = true;
     try {
-      for (op of decodeOps(body)) {
-        outcomes.push(this.#applier.apply(op, { seq: at, index }));
+      for (op of observation?.begin(at, decodeOps(body)) ?? decodeOps(body)) {
+        const opId = { seq: at, index };
+        outcomes.push(
+          observation?.apply(op, opId, outcomes.length, this.#applier) ?? this.#applier.apply(op, opId),
+        );
         index += opIdCount(op);
         op = null;
       }
@@ -450,6 +455,11 @@ export class Broker {
   /** See `Router.observer`. Null and `load` remove it. */
   observe(observer: ((message: Message, queues: readonly string[]) => void) | null): void {
     this.#state.router.observer = observer;
+  }
+
+  /** Null and `load` remove it. */
+  observeQueues(observer: QueueObserver | null): void {
+    this.#state.checkpoints.observation = observer && new Observation(observer);
   }
 
   /** The retained messages as a tree, without internal addresses. `load` replaces this object. */

@@ -323,7 +323,10 @@ export class DeclaredQueues {
       this.declare({ name, settings: form.settings }, opId, form.origin ?? origin);
       this.onFirstDeadLetter?.(name);
     }
-    for (const [n, { message, annotations }] of deadLetters.entries()) {
+    const { observation } = this.#state.checkpoints;
+    for (const [n, { message, annotations, place }] of deadLetters.entries()) {
+      if (observation !== null)
+        observation.origin = place === undefined ? null : { how: 'deadLetter', message: message.opId, ...place };
       const id = { seq: opId.seq, index: opId.index + n };
       this.#add(name, new Message(id, form.mark(message.content, letter)), annotations, form.limits);
     }
@@ -408,7 +411,7 @@ export class DeclaredQueues {
     if (queued === null) return [];
     if (number < reader.qos2.assignedThrough) this.#state.sessions.settle(reader, number);
     else reader.queue.remove(number);
-    return [{ message: queued.message, annotations: null }];
+    return [{ message: queued.message, annotations: null, place: { queue: sessionOpId(reader), number } }];
   }
 
   #subscribeFilters(reader: Session, { settings }: DeclaredQueue): void {

@@ -6,6 +6,7 @@
  */
 import { StateBytes } from './state-bytes.ts';
 import type { Message, OpId } from '../operations/message.ts';
+import type { Observation } from '../observer.ts';
 import { QueueTotals } from './queue-totals.ts';
 import { SharedBodies } from './shared-bodies.ts';
 import type { KeyChange } from './keys.ts';
@@ -41,6 +42,8 @@ export class CheckpointTracker {
   /** Counts the messages in all queues that both servers keep. */
   readonly totals = new QueueTotals();
   nonEmptyQueues = 0;
+  /** See `Broker.observeQueues`. */
+  observation: Observation | null = null;
   /** Counts the parts of the state that stay in memory. */
   readonly stateBytes = new StateBytes();
   #changes: KeyChange[] = [];

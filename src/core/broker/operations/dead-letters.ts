@@ -4,7 +4,7 @@
  * `DeclaredQueues` moves it there.
  */
 import type { QueueSettings } from './declared-queue.ts';
-import type { Message, MessageContent } from './message.ts';
+import type { Message, MessageContent, OpId } from './message.ts';
 import type { QueueOrigin } from './queue-terms.ts';
 import { userProperty, withUserProperties } from './user-properties.ts';
 
@@ -25,6 +25,8 @@ export type FailedMessage = Readonly<{
   annotations: Uint8Array | null;
   /** True if it has used up its failures. */
   isExhausted?: boolean;
+  /** Absent for a message that was in no queue. */
+  place?: Readonly<{ queue: OpId; number: number }>;
 }>;
 
 export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;

@@ -22,6 +22,7 @@ import { isReference } from '../checkpoint/paging.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-page.ts';
+import type { ObservedQueue } from '../observer.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import { DamagedMessages, type DamageFound, type MessageCopy, type Recount } from './damaged-messages.ts';
@@ -44,8 +45,12 @@ const BACKLOG_PAGES = 64;
 /** The number in the key that stands for pages which the store is missing, or has in another version. */
 const MISCOUNTED = Number.MAX_SAFE_INTEGER;
 
+const NO_OWNER: ObservedQueue['owner'] = { kind: 'session', name: '' };
+
 export class DurableQueue implements MessageQueue {
   readonly opId: OpId;
+  /** Its queue or session sets this. */
+  owner = NO_OWNER;
   expiringThrough: number;
   expiresFrom = 0;
   readonly #checkpoints: CheckpointTracker;
@@ -131,6 +136,7 @@ export class DurableQueue implements MessageQueue {
     this.#checkpoints.trackUnstored(paged);
     this.#damaged?.count(paged, 1);
     this.#markDirty();
+    this.#checkpoints.observation?.added(this, paged);
     return paged;
   }
 
@@ -180,6 +186,7 @@ export class DurableQueue implements MessageQueue {
     if (page?.isDamaged === true) return this.#removeUnreadable(number);
     const paged = page?.at(number) ?? null;
     if (page === null || paged === null) return null;
+    this.#checkpoints.observation?.removed(this, paged);
     const isOldest = page.from <= this.#first && page.after(this.#first) === paged;
     page.remove(paged, isOldest);
     if (number === this.#oldest?.number) this.#oldest = null;
@@ -198,7 +205,12 @@ export class DurableQueue implements MessageQueue {
     return paged;
   }
 
+  onOverflow(message: Message, number: number | null): void {
+    this.#checkpoints.observation?.overflowed(this, message, number);
+  }
+
   end(): void {
+    if (this.#length > 0) this.#checkpoints.observation?.cleared(this, this.since(0));
     if (this.#length <= END_MAX && this.#isAllInMemory())
       for (const { number } of this.#pages.flatMap((page) => page.messages())) this.remove(number);
     this.#dropEmptied();

@@ -29,6 +29,8 @@ export interface MessageQueue {
   mayDeliver(queued: QueuedMessage): boolean;
   /** Called when `bytes` has decided that the queue is full. */
   onFull?(): void;
+  /** See `QueueObserver.overflowed`. */
+  onOverflow?(message: Message, number: number | null): void;
   add(message: Message, flags: DeliveryFlags): QueuedMessage;
   /** Skips the next `count` numbers and returns the first of them. */
   skip(count: number): number;

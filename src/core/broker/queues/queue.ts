@@ -309,8 +309,10 @@ export class Queue implements Backlog, DispatchedQueue {
     const { declared, source, queue, bounds } = record;
     if (limits === 'overfill' && bounds.whenFull === 'refuse') return record.add(message, qos, annotations);
     // A message with QoS 0 has no publisher that could be told of a refusal.
-    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(queue, bounds, message))
+    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(queue, bounds, message)) {
+      queue.onOverflow(message, null);
       return this.countDropped(message, 1);
+    }
     const locks = source.locked > 0 && declared?.terms?.keepsPrepared === true ? source : undefined;
     const { hasSpace, dropped } = makeSpace(message, { queue, bounds, from: 0, locks }, (number) =>
       // A member that only waits for the removal gets the message. Otherwise it would get none while the queue overflows.
@@ -318,6 +320,7 @@ export class Queue implements Backlog, DispatchedQueue {
     );
     if (dropped > 0) this.countDropped(message, dropped);
     if (hasSpace) record.add(message, qos, annotations);
+    else queue.onOverflow(message, null);
   }
 
   /** Drops the local messages, and has their readers disconnected. Does nothing if they will be stored. */
@@ -471,7 +474,8 @@ export class Queue implements Backlog, DispatchedQueue {
         this.declared !== null &&
         hasFailedTooOften(this.declared, record.failuresOf(number) + 1);
       if (!isLast(record, number)) continue;
-      deadLetters.push({ message: queued.message, annotations: record.annotationsOf(number), isExhausted });
+      const [{ message }, annotations] = [queued, record.annotationsOf(number)];
+      deadLetters.push({ message, annotations, isExhausted, place: { queue: record.opId, number } });
       discard(record.source, number);
     }
     this.dispatcher.onMessageAdded();
@@ -487,6 +491,7 @@ export class Queue implements Backlog, DispatchedQueue {
 
   #open(stored: StoredGroup | StoredQueue, messages: DurableQueue, wasStored: boolean): void {
     const { checkpoints, idIndexes, tracking } = this.#context;
+    messages.owner = this;
     this.#record = new QueueRecord(stored, messages, { checkpoints, idIndexes, tracking, wasStored });
     this.#context.onStoreStarted(this, messages.opId);
   }

@@ -176,6 +176,7 @@ export class DurableSessions {
 
   #put(settings: SessionSettings, opId: OpId, queue: DurableQueue): Session {
     const session = new Session(settings, opId, queue);
+    queue.owner = session;
     this.#byClient.set(settings.clientId, session);
     this.#order.add(session, opId);
     this.#count(session, 1);
