@@ -1,5 +1,5 @@
 /** The archives that may follow the pair. Profile section `archives`. Source: docs/operate/archive.md. */
-import { named, text } from '../base/index.ts';
+import { flag, list, named, text } from '../base/index.ts';
 
 export const archivesOption = named(
   {
@@ -7,6 +7,12 @@ export const archivesOption = named(
       '',
       "Secret from which the archive's key is derived. Use at least 20 random characters. It does not change with pair.secret.",
       { form: 'secret', relation: 'same' },
+    ),
+    trail: flag(true, 'The journal also records senders, deliveries and outcomes, for `lockstep archive trace`.', { relation: 'same' }),
+    trailExcludes: list(
+      'client IDs',
+      'MQTT sessions that traces leave out, because each message goes to very many. `*` stands for any text.',
+      { relation: 'same', countMax: 20 },
     ),
   },
   'Archives that may copy the journal and backups, by name. docs/operate/archive.md shows how to set one up.',

@@ -3,10 +3,10 @@
  * part of a journal entry, is committed (rule Ack) and is applied. Only then does its proposer get the outcome.
  * Source: PROTOCOL.md §2 Ack.
  */
-import type { Op, OpOutcome } from '../core/broker/index.ts';
+import type { HasActor, Op, OpOutcome } from '../core/broker/index.ts';
 
 /** Stands for a connection or session that may wait for each answer before it sends again. Group commit waits for those. */
-export type Proposer = object & Readonly<{ clientId?: string | null }>;
+export type Proposer = object & Readonly<{ clientId?: string | null }> & HasActor;
 
 export interface Proposals {
   /**

@@ -23,6 +23,7 @@ import {
 } from '../profile/index.ts';
 import { profileQueues } from '../runtime/queues/index.ts';
 import { DISK_RESERVE } from '../runtime/replication/index.ts';
+import type { TrailSettings } from '../runtime/connections/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
 import type { PauseMonitor } from './doctor/index.ts';
 import { collectDropped } from './gc-tuning.ts';
@@ -86,6 +87,13 @@ export function portsOf({
 
 export const hasArchive = ({ archives }: Profile): boolean => Object.keys(archives).length > 0;
 
+/** All archives get the same entries, so these have the notes that any of them wants. */
+export function trailOf({ archives }: Profile): TrailSettings | null {
+  const [first, ...others] = Object.values(archives).filter(({ trail }) => trail);
+  const isShared = (pattern: string): boolean => others.every((one) => one.trailExcludes.includes(pattern));
+  return first === undefined ? null : { excluded: first.trailExcludes.filter(isShared) };
+}
+
 export const storeDepsOf = (
   { profile, random, log }: Omit<AdapterContext, 'clock'>,
   running?: RunningProfile,
@@ -145,6 +153,7 @@ type OwnSettings = Pick<
   | 'plugins'
   | 'holdsUpgrade'
   | 'hasArchive'
+  | 'trail'
 >;
 
 /** Returns the most data that can be accepted and not stored yet. */

@@ -47,7 +47,7 @@ import { createTakeoverWarmUp } from './takeover-warm-up.ts';
 import { monitorCertificates } from './monitoring/certificate-monitor.ts';
 import { monitorOpenFiles } from './monitoring/open-files.ts';
 import { peerReference } from './clients/peer-reference.ts';
-import { channelOf, hasArchive, inFlightBytesOf, portsOf, settingsOf } from './adapters.ts';
+import { channelOf, hasArchive, inFlightBytesOf, portsOf, settingsOf, trailOf } from './adapters.ts';
 import { warmUpServer } from './warm-up/index.ts';
 import { startCrashMarker } from './monitoring/crash-marker.ts';
 import { Machines } from './replacement/machines.ts';
@@ -190,6 +190,7 @@ class ServerProcess {
             (one) => one !== undefined && one.store.keepCompatibleWith !== 'none',
           ),
         hasArchive: () => hasArchive(this.#running.current),
+        trail: () => trailOf(this.#running.current),
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },
@@ -223,6 +224,7 @@ class ServerProcess {
     const { pair } = opened;
     opened.replication.formats.whenCurrent(() => this.#request.onCurrent?.());
     this.#running.onChange((next, previous) => {
+      opened.trail.update();
       const mqtt = memory.mqtt(next);
       if (isDeepStrictEqual(mqtt, memory.mqtt(previous))) return;
       setListenerLimits(clients, { mqtt });

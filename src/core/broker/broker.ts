@@ -27,6 +27,7 @@ import { OperationError } from './operations/operation-error.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import type { DirectSend } from './operations/submission.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
+import type { Trail } from './operations/trail.ts';
 import type { Backlog } from './queues/backlog.ts';
 import type { Queue } from './queues/queue.ts';
 import type { ClientDrops } from './queues/client-drops.ts';
@@ -104,6 +105,15 @@ export class Broker {
   setLocalBytesMax(localBytesMax: number): void {
     this.#sizes = { ...this.#sizes, localBytesMax };
     this.#state.locals.bytesMax = localBytesMax;
+  }
+
+  /** Null unless this server is active, and an archive wants its notes. */
+  get trail(): Trail | null {
+    return this.#state.registry.dispatch.context.trail;
+  }
+
+  set trail(trail: Trail | null) {
+    this.#state.registry.dispatch.context.trail = trail;
   }
 
   /** The latest pair time (ms) named by an operation; 0 if none was. */
@@ -195,6 +205,7 @@ export class Broker {
    */
   load(reader: StateReader): void {
     const { resendIds, xaOutcomes } = this.#memory.histories();
+    const { trail } = this;
     const dropped = this.#memory.bytes + resendIds.bytes + xaOutcomes.bytes;
     this.#earlierWork = this.work - this.steps;
     this.#steps += this.#state.router.steps;
@@ -205,6 +216,7 @@ export class Broker {
     this.#local = new Map();
     this.#appliedSeq = 0;
     this.onDropped?.(dropped);
+    state.registry.dispatch.context.trail = trail;
     restore(state, this.#applier.queues);
   }
 

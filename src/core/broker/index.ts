@@ -12,7 +12,6 @@
  *     groups/       all queues together, and shared subscriptions
  *     consumers/    consumers without a session, and their transactions
  *     xa/           prepared XA branches, and the outcomes of earlier ones
- *     trail/        what the active server adds to each entry for an archive
  *
  * The files of this directory use all of them.
  */
@@ -156,6 +155,7 @@ export { MESSAGE_MEMORY_BYTES } from './checkpoint/checkpoint-tracker.ts';
 export type { DeliveryMemory } from './queues/consumer-capacity.ts';
 export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } from './refusal.ts';
 export { DeadLetterQueues } from './dead-letter-queues.ts';
-export { appendTrail, timeOfEntry } from './trail/trail-codec.ts';
+export { appendTrail, timeOfEntry } from './operations/trail-codec.ts';
 export type { Cause, ObservedQueue, QueueObserver } from './observer.ts';
-export type { Origin } from './trail/notes.ts';
+export { ACTOR_KINDS, DROPPED_BECAUSE, namedActor, NOTE_KINDS, type Actor, type EntryTrail, type HasActor, type NoteKind, type OpNote, type Origin } from './operations/trail-notes.ts';
+export { Trail } from './operations/trail.ts';

@@ -2,8 +2,8 @@
 import type { QueuedMessage } from './operations/delivery.ts';
 import type { Message, OpId } from './operations/message.ts';
 import type { Op, OpOutcome } from './operations/op.ts';
-import type { Actor, EntryTrail, Origin } from './trail/notes.ts';
-import { readTrail } from './trail/trail-codec.ts';
+import type { Actor, EntryTrail, Origin } from './operations/trail-notes.ts';
+import { readTrail } from './operations/trail-codec.ts';
 
 /** A purge gives a queue another op ID. `name`: as in `Backlog`. */
 export type ObservedQueue = Readonly<{

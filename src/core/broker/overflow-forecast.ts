@@ -4,6 +4,7 @@
  * changes the replicated state. Source: PROTOCOL.md §1 (state); queues/overflow.ts.
  */
 import { queuedBytes } from './checkpoint/stored-page.ts';
+import { DROPPED_BECAUSE } from './operations/trail-notes.ts';
 import { Queue } from './queues/queue.ts';
 import type { Subscriber } from './groups/queue-registry.ts';
 import { readerClientId } from './operations/declared-queue.ts';
@@ -93,6 +94,7 @@ export class OverflowForecast {
 
   #dropOp(owner: Subscriber, message: Message, numbers: readonly number[]): DropOp {
     const size = numbers.length;
+    this.#state.registry.dispatch.context.trail?.noteAll('dropped', owner.opId, numbers, null, DROPPED_BECAUSE.full);
     if (owner instanceof Queue) {
       const op = { type: 'settleShared', group: owner.opId ?? NO_OP_ID, numbers } as const;
       return { op, size, committed: () => owner.countDropped(message, size) };

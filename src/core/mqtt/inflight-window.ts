@@ -62,11 +62,11 @@ export type WindowSettings = Readonly<{
   /** Returns false if this message of the session's own queue must wait for memory. */
   hasMemoryFor?: (delivery: Delivery) => boolean;
   /** Called for each message that is left out: with one that does not fit, or with null if it has expired. */
-  onDropped?: (unfit: Delivery | null) => void;
+  onDropped?: (unfit: Delivery | null, number: number) => void;
 }>;
 
-/** `isDup`: the message was or may have been sent before. Source: MQTT-3.3.1-1. */
-export type OutboundPublish = Readonly<{ delivery: Delivery; packetId: number; isDup: boolean }>;
+/** `delivery`: has a number if it is from the session's own queue. `isDup`: the message was or may have been sent before. Source: MQTT-3.3.1-1. */
+export type OutboundPublish = Readonly<{ delivery: Delivery | QueuedMessage; packetId: number; isDup: boolean }>;
 
 /** The next message has QoS 2 and can be sent once this is committed. */
 export type Unassigned = Readonly<{ assignThrough: number }>;
@@ -307,7 +307,7 @@ export class InflightWindow {
       } else {
         this.#forget(packetId);
         this.#dropped.push(unacked.number);
-        this.#settings.onDropped?.(queued);
+        this.#settings.onDropped?.(queued, unacked.number);
       }
     }
     return null;
@@ -330,7 +330,7 @@ export class InflightWindow {
       if (this.hasDroppedMany) return null;
       this.#droppedBytes += queuedBytes(queued);
       this.#dropped.push(queued.number);
-      this.#settings.onDropped?.(this.#hasExpired(queued, now) ? null : queued);
+      this.#settings.onDropped?.(this.#hasExpired(queued, now) ? null : queued, queued.number);
       this.#sentThrough = queued.number + 1;
       queued = this.#peekQueue();
     }

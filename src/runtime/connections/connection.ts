@@ -1,5 +1,5 @@
 /** A client's connection, as seen by its protocol and the server. */
-import type { Session } from '../../core/broker/index.ts';
+import type { Actor, Session } from '../../core/broker/index.ts';
 import type { ByteStream, Listener, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
 import type { OutputAccount } from './delivery/output-account.ts';
@@ -24,6 +24,8 @@ export interface Connection {
   /** Null if the client has no name yet. */
   readonly clientId: string | null;
   readonly identity: ClientIdentity | null;
+  /** For the trail. Ask for it only once the client is accepted. */
+  readonly actor: Actor;
   readonly session: Session | null;
   /** `since`: pair time (ms) at which the client was accepted. Null before. */
   readonly info: (ConnectionInfo & Readonly<{ since: number }>) | null;

@@ -377,11 +377,12 @@ export class Connections {
   }
 
   /** See `end-sessions.ts`. */
-  endSessions(clientIds: readonly string[], done: () => void): void {
+  endSessions(clientIds: readonly string[], done: () => void, operator = ''): void {
+    const { broker } = this.#deps;
     const registries = Array.from(this.#protocols.values(), ({ context }) => context.clients);
     endSessions(
       clientIds,
-      { registries, pairClock: this.#pairClock, propose: this.#pending.propose, isCurrent: this.#isCurrent },
+      { broker, operator, registries, pairClock: this.#pairClock, propose: this.#pending.propose, isCurrent: this.#isCurrent },
       done,
     );
   }

@@ -190,8 +190,8 @@ export interface Destinations {
   /** Deletes a queue that clients have created, if it has no consumers. Its dead letters stay. */
   removeUnread(name: string, done: (refusal: DestinationRefusal | null) => void): void;
   beginTransaction(terms?: TransactionTerms): Transaction;
-  /** Ends a prepared branch, unless that has begun already. At the end, `done` learns if this call has decided it. `session`: as in `Sender`. */
-  resolve(branch: PendingBranch, terms: Resolution, done: (isFirst: boolean) => void, session?: object): void;
+  /** Ends a prepared branch, unless that has begun already. At the end, `done` learns if this call has decided it. */
+  resolve(branch: PendingBranch, terms: Resolution, done: (isFirst: boolean) => void, by?: Decider): void;
 }
 
 export type CommitTerms = Readonly<{
@@ -205,3 +205,6 @@ export type CommitTerms = Readonly<{
 }>;
 
 export type Resolution = Pick<Extract<Op, { type: 'xaResolve' }>, 'decision' | 'isHeuristic' | 'keepsSends'>;
+
+/** Who ends a branch. Both are as in `Sender`. */
+export type Decider = Readonly<{ session?: object | undefined; client?: Sender['client'] }>;

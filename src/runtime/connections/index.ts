@@ -31,6 +31,7 @@ export {
   type TopicSelection,
   type Transaction,
   type TransactionTerms,
+  type Decider,
 } from './destinations.ts';
 export {
   type Intake,
@@ -42,3 +43,4 @@ export {
 export { SharedBudget } from './memory-budget.ts';
 export type { Waiter } from './space-gate.ts';
 export { readTraffic, type ClientTraffic } from './traffic/client-traffic.ts';
+export { TrailKeeper, type TrailSettings } from './trail-keeper.ts';

@@ -4,7 +4,7 @@
  * everything that a client has sent before the connection ends, even if the client is gone by then. The
  * protocol handler knows what the bytes mean. Source: PROTOCOL.md §2 Ack.
  */
-import type { Session } from '../../core/broker/index.ts';
+import type { Actor, Session } from '../../core/broker/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
 import type { Connection, ConnectionInfo } from './connection.ts';
@@ -66,6 +66,7 @@ export class StreamConnection implements Connection {
   /** The item for the queue of connections to be read. */
   readonly #readNow = (): void => this.#read();
   #clientId: string | null = null;
+  #actor: Actor | null = null;
   #session: Session | null = null;
   #info: Connection['info'] = null;
   /** Null unless the server ends the connection. */
@@ -143,6 +144,16 @@ export class StreamConnection implements Connection {
 
   get identity(): ClientIdentity | null {
     return this.login.identity;
+  }
+
+  get actor(): Actor {
+    return (this.#actor ??= {
+      kind: 'client',
+      name: this.#clientId ?? '',
+      user: this.identity?.user ?? '',
+      address: this.remote,
+      protocol: this.listener.protocol,
+    });
   }
 
   get session(): Session | null {

@@ -3,8 +3,8 @@
  * So a large one takes several entries, one at a time, and the next active server completes it. Source: PROTOCOL.md §1 (state).
  */
 import { assert } from '../../base/index.ts';
-import { isPending, type OpOutcome, type PendingBranch } from '../../core/broker/index.ts';
-import type { ConnectionContext, Resolution } from '../connections/index.ts';
+import { isPending, type Op, type OpOutcome, type PendingBranch } from '../../core/broker/index.ts';
+import type { ConnectionContext, Decider, Resolution } from '../connections/index.ts';
 import type { DuplicateReporter } from './duplicate-detection.ts';
 import { storeDirectBefore } from './refused-sends.ts';
 
@@ -16,7 +16,7 @@ type Done = (isFirst: boolean) => void;
 /** `done`: of the caller who has decided. `others`: of those who have asked since. `paused`: by a drain. */
 type Run = {
   readonly terms: Resolution;
-  readonly session: object | undefined;
+  readonly by: Decider;
   readonly done: Done | null;
   readonly others: Done[];
   state: 'proposed' | 'paused';
@@ -36,10 +36,10 @@ export class BranchResolver {
   }
 
   /** See `Destinations.resolve`. */
-  resolve(branch: PendingBranch, terms: Resolution, done: Done, session?: object): void {
+  resolve(branch: PendingBranch, terms: Resolution, done: Done, by: Decider = {}): void {
     if (branch.stage === 'committing') this.resume();
     const running = this.#runs.get(branch.xid);
-    if (running === undefined) this.#start(branch.xid, { terms, session, done });
+    if (running === undefined) this.#start(branch.xid, { terms, by, done });
     else running.others.push(done);
   }
 
@@ -50,7 +50,7 @@ export class BranchResolver {
       if (branch.stage !== 'committing' || this.#runs.has(branch.xid)) continue;
       const { isHeuristic } = branch.progress;
       const terms = { decision: 'commit', isHeuristic, keepsSends: false } as const;
-      this.#start(branch.xid, { terms, session: undefined, done: null });
+      this.#start(branch.xid, { terms, by: {}, done: null });
     }
   }
 
@@ -59,7 +59,7 @@ export class BranchResolver {
     this.#runs.clear();
   }
 
-  #start(xid: string, request: Pick<Run, 'terms' | 'session' | 'done'>): void {
+  #start(xid: string, request: Pick<Run, 'terms' | 'by' | 'done'>): void {
     const run: Run = { ...request, others: [], state: 'paused' };
     this.#runs.set(xid, run);
     this.#step(xid, run);
@@ -85,8 +85,11 @@ export class BranchResolver {
       for (const done of run.others) done(false);
     };
     const common = { xid, sends: sends.length, at: pairClock.now() };
-    if (isLast) propose({ type: 'xaResolve', ...common, ...terms }, applied, run.session);
-    else propose({ type: 'xaCommitPart', ...common, isHeuristic: terms.isHeuristic }, applied);
+    const op: Op = isLast
+      ? { type: 'xaResolve', ...common, ...terms }
+      : { type: 'xaCommitPart', ...common, isHeuristic: terms.isHeuristic };
+    broker.trail?.attribute(op, { actor: run.by.client?.actor ?? null });
+    propose(op, applied, isLast ? run.by.session : undefined);
   }
 
   #nextPartOf({ sends }: PendingBranch): PendingBranch['sends'] {

@@ -9,6 +9,7 @@ import {
   queueAddress,
   readMessage,
   userProperty,
+  namedActor,
   withUserProperties,
   type DeclaredQueueView,
   type MessageContent,
@@ -31,6 +32,7 @@ import { plainQueue } from './stored-settings.ts';
 export const DELAYED_QUEUE: ClientQueue = { ...plainQueue(DELAYED_QUEUE_NAME), origin: 'operator' };
 
 const [TOPIC, SENDER] = ['delayed-topic', 'delayed-sender'] as const;
+const SERVER = { actor: namedActor('server', '') };
 const IN_FLIGHT_MAX = 100;
 const BATCH_BYTES = 1024 * 1024;
 /** Beyond this many due messages that wait, or this much memory for the first of each topic, other topics wait too. */
@@ -232,7 +234,7 @@ export class DelayedPublisher implements BrokerPlugin {
         for (const unacked of remove(1)) giveBack(consumer, unacked, outcome);
       this.#schedule(reading, line);
     };
-    commit.commit({ container, connection: 0, window: 0 }, done, {
+    commit.commit({ container, connection: 0, window: 0, client: SERVER }, done, {
       waitMs: count === 1 ? Infinity : 0,
       onWait,
     });

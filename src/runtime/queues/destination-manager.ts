@@ -17,6 +17,7 @@ import type {
   Destinations,
   MqttOptions,
   OpenCallbacks,
+  Decider,
   Resolution,
   Transaction,
   TransactionTerms,
@@ -275,9 +276,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     branch: PendingBranch,
     terms: Resolution,
     done: (isFirst: boolean) => void,
-    session?: object,
+    by?: Decider,
   ): void {
-    this.#branches.resolve(branch, terms, done, session);
+    this.#branches.resolve(branch, terms, done, by);
   }
 
   readonly #onDeleted = (queue: DeclaredQueueView): void => {

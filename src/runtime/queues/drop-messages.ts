@@ -1,5 +1,6 @@
 /** Drops messages of a durable queue on the active server's decision, and counts them. */
 import {
+  DROPPED_BECAUSE,
   queuedBytes,
   type Backlog,
   type Broker,
@@ -12,7 +13,7 @@ import {
 const [DROPPED_MAX, DROPPED_BYTES_MAX] = [1_000, 8 * 1024 ** 2] as const;
 
 export type DropMessagesDeps = Readonly<{
-  broker: Pick<Broker, 'drops' | 'clientDrops'>;
+  broker: Pick<Broker, 'drops' | 'clientDrops' | 'trail'>;
   propose: (op: Op, done: (() => void) | null) => void;
 }>;
 
@@ -28,6 +29,8 @@ export function dropMessages(
 ): void {
   if (owner.declared !== null) broker.drops.count(owner.declared.name, reason, numbers.length);
   else broker.clientDrops.count('full', numbers.length, owner.kind === 'session' ? owner.name : null);
+  if (reason === 'expired') broker.trail?.noteAll('expired', owner.opId, numbers, null);
+  else broker.trail?.noteAll('dropped', owner.opId, numbers, null, DROPPED_BECAUSE[reason === 'disk' || reason === 'age' ? reason : 'full']);
   removeMessages(propose, owner, numbers, done);
 }
 

@@ -190,7 +190,8 @@ class IntakeBatch {
     const obstacle =
       target?.obstacleFor(content) ?? (deadLetterQueue === undefined ? this.#plan(sender, content) : null);
     if (obstacle !== null) return obstacle === 'gone' ? 'unknown' : obstacle;
-    target?.add(content);
+    const send = target?.add(content);
+    if (send !== undefined) context.broker.trail?.attribute(send, { actor: sender.client?.actor ?? null });
     const toQueueOnly = target?.ops.splice(0) ?? [];
     this.ops.push(
       ...(deadLetterQueue === undefined ? [submit] : [...toQueueOnly, { type: 'barrier' } as const]),

@@ -91,7 +91,9 @@ export class ClaimWriter {
       isCurrent,
       isCommitted: () => replica.committedSeq >= replica.lastSeq,
       seal: (writer, steps) => {
-        if (deps.hasArchive?.() === true) appendTrail(writer, clock.wall());
+        const { trail } = replica.broker;
+        if (trail !== null) trail.appendTo(writer, clock.wall());
+        else if (deps.hasArchive?.() === true) appendTrail(writer, clock.wall());
         const entry = this.#seal(writer, 'batch');
         this.#bytes += entry.bytes.length;
         this.pendingSteps += steps;

@@ -246,6 +246,7 @@ export class GroupCommit {
     assert(!NEW_OPERATIONS.has(op.type) || isCurrent(), 'an operation that the last release does not know');
     if (this.#writer.length === 0) openEntry(this.#writer);
     encodeOp(this.#writer, op);
+    broker.trail?.proposed(op, this.#callbacks.length, client);
     this.#callbacks.push(done);
     this.#proposers.push(client);
     this.#steps += broker.costOf(op);

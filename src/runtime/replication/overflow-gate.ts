@@ -18,6 +18,7 @@ import {
   type Broker,
   type DropOp,
   type Op,
+  type OpNote,
   type OpOutcome,
 } from '../../core/broker/index.ts';
 import type { Proposer } from '../proposals.ts';
@@ -36,6 +37,8 @@ type Urgency = 'propose' | 'proposeBatched' | 'proposeConnect' | 'proposeLater';
 /** `ops`: encoded, because their bytes may belong to the buffer of a socket. */
 type Held = Readonly<{
   ops: Uint8Array;
+  /** For the trail, if there is one. */
+  notes: readonly OpNote[] | null;
   done: (outcomes: readonly OpOutcome[]) => void;
   decide: (() => readonly Op[]) | null;
 }>;
@@ -73,7 +76,7 @@ export class OverflowGate {
 
   propose(urgency: Urgency, op: Op, done: CommitCallback, client?: Proposer): void {
     if (this.heldBytes > 0 || !this.#admit(op))
-      return this.#hold([op], ([outcome]) => done?.(required(outcome, 'an outcome')));
+      return this.#hold([op], ([outcome]) => done?.(required(outcome, 'an outcome')), null, client);
     this.#deps.batches[urgency](op, done, client);
     this.#passed(op);
   }
@@ -120,11 +123,13 @@ export class OverflowGate {
     batches.close();
   }
 
-  #hold(ops: readonly Op[], done: Held['done'], decide: Held['decide'] = null): void {
+  #hold(ops: readonly Op[], done: Held['done'], decide: Held['decide'] = null, client?: Proposer): void {
+    const { trail } = this.#deps.broker;
+    const notes = trail && ops.map((op) => trail.noteOf(op, client));
     const isFirst = this.heldBytes === 0;
     for (const op of ops) encodeOp(this.#writer, op);
     this.heldBytes += HELD_BYTES + this.#writer.length;
-    this.#newer.push({ ops: this.#writer.take(), done, decide });
+    this.#newer.push({ ops: this.#writer.take(), notes, done, decide });
     if (isFirst) void this.#makeSpace(required(this.#next(), 'a held proposal'));
   }
 
@@ -176,6 +181,8 @@ export class OverflowGate {
     this.#older.pop();
     this.heldBytes -= HELD_BYTES + held.ops.length;
     this.#turns.count(RELEASE_STEPS + held.ops.length / STEP_BYTES);
+    if (held.decide === null)
+      held.notes?.forEach((note, n) => this.#deps.broker.trail?.attribute(required(ops[n], 'an operation'), note));
     this.#pass(ops, held.done);
   }
 }

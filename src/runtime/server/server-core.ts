@@ -32,6 +32,8 @@ import {
   JmsService,
   jmsProtocols,
   Connections,
+  TrailKeeper,
+  type TrailSettings,
   mqttProtocol,
   Admission,
   type AmqpOptions,
@@ -114,6 +116,8 @@ export type ServerSettings = Readonly<{
   commitPartCopies?: number | undefined;
   /** Absent: it has none. */
   hasArchive?: () => boolean;
+  /** Returns null unless an archive wants notes. Call `trail.update` after a change. */
+  trail?: () => TrailSettings | null;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -172,6 +176,7 @@ export class ServerCore {
   readonly intake: ForwardIntake;
   readonly publisher: OperatorPublisher;
   readonly watches: Watches;
+  readonly trail: TrailKeeper;
   readonly queueMessages: QueueMessages;
   readonly pair: PairDriver;
   readonly repair: StoreRepair;
@@ -318,6 +323,7 @@ export class ServerCore {
       intake?: ForwardIntake;
       publisher?: OperatorPublisher;
       watches?: Watches;
+      trail?: TrailKeeper;
       messages?: QueueMessages;
       jms?: JmsService;
       backlogs?: BacklogMonitor;
@@ -374,6 +380,7 @@ export class ServerCore {
         jms: (context) => (late.jms = new JmsService({ ...jms, memory }, context)),
       },
       plugins: [
+        (context) => (late.trail = new TrailKeeper(context, () => settings.trail?.() ?? null)),
         (context) =>
           createDeliveryTracker(context, {
             metadata: this.metadata,
@@ -436,6 +443,7 @@ export class ServerCore {
     this.destinations = required(late.destinations, 'the destinations');
     this.intake = required(late.intake, 'the intake');
     this.publisher = required(late.publisher, 'the publisher for operators');
+    this.trail = required(late.trail, 'the keeper of the trail');
     this.watches = required(late.watches, 'the watches');
     this.queueMessages = required(late.messages, 'the tasks on messages');
     this.pair = new PairDriver({

@@ -336,10 +336,10 @@ export const clientCommandEndpoint = endpoint({
     return { order: 'clients', why: `${body.type} ${truncateId(body.clientId)}${name}` };
   },
   removed: ({ messages }) => (messages === 0 ? null : countWithNoun(messages, 'message')),
-  handle: (server, body) => {
-    if (body.type === 'purge') return purge(server, body);
+  handle: (server, body, { principal }) => {
+    if (body.type === 'purge') return purge(server, body, principal.name);
     if (body.type === 'unsubscribe') return unsubscribe(server, body);
-    return body.type === 'end' ? end(server, body) : disconnect(server, body);
+    return body.type === 'end' ? end(server, body, principal.name) : disconnect(server, body);
   },
 });
 
@@ -357,7 +357,7 @@ function disconnect({ connections, amqp, log }: Server, { clientId, protocol }: 
   return { kind: 'done', sessions: 0, messages: 0 };
 }
 
-async function end(server: Server, named: NamedClient): Ended {
+async function end(server: Server, named: NamedClient, operator: string): Ended {
   const { clientId } = named;
   const session = findClient(server, named, true);
   if (session === null)
@@ -368,7 +368,7 @@ async function end(server: Server, named: NamedClient): Ended {
   const prepared = refuseIfPrepared(server.broker, 'amqp' in session ? session.amqp.durables : []);
   if (prepared !== null) return prepared;
   const messages = new DeletedMessages(server.broker).add(session);
-  if (!(await endAndCommit(server, [session]))) return unconfirmedResult();
+  if (!(await endAndCommit(server, [session], operator))) return unconfirmedResult();
   server.log.write({
     level: 'info',
     text: `An operator has ended the session of ${describeClient(session.user, clientId)}`,
@@ -407,6 +407,7 @@ const removeDurable = ({ destinations }: Server, { name }: DeclaredQueueView): P
 async function purge(
   server: Server,
   { unusedForMs, isTrial }: Extract<z.infer<typeof requestSchema>, { type: 'purge' }>,
+  operator: string,
 ): Ended {
   const { connections, log } = server;
   let [sessions, messages, queues] = [0, 0, 0];
@@ -423,7 +424,7 @@ async function purge(
     [found, queues] = [[], 0];
     sessions += away.length;
     messages += away.reduce((sum, client) => sum + deleted.add(client), 0);
-    return isTrial || away.length === 0 || endAndCommit(server, away);
+    return isTrial || away.length === 0 || endAndCommit(server, away, operator);
   };
   for await (const { session } of unusedSessions(server, unusedForMs, null)) {
     found.push(session);
@@ -461,9 +462,9 @@ async function* unusedSessions(
 const isUnused = ({ connections }: Server, { detachedAt }: ListedClient, ms: number): boolean =>
   ms === 0 || (detachedAt !== null && connections.now() - detachedAt >= ms);
 
-async function endAndCommit(server: Server, clients: readonly ListedClient[]): Promise<boolean> {
+async function endAndCommit(server: Server, clients: readonly ListedClient[], operator: string): Promise<boolean> {
   const clientIds = clients.filter(({ amqp }) => amqp === undefined).map(({ clientId }) => clientId);
-  const work = [new Promise<void>((done) => server.connections.endSessions(clientIds, done))];
+  const work = [new Promise<void>((done) => server.connections.endSessions(clientIds, done, operator))];
   for (const { amqp } of clients)
     for (const { connection } of amqp?.clients ?? []) connection.close({ type: 'sessionEnded' });
   const durables = clients.flatMap(({ amqp }) => amqp?.durables ?? []);

@@ -55,10 +55,10 @@ export const publishEndpoint = endpoint({
     order: 'publish',
     why: `to ${quotedTopic(topic)}${isRetained ? ', retained' : ''}`,
   }),
-  handle: async ({ publisher, profile, pair, clock }, body) => {
+  handle: async ({ publisher, profile, pair, clock }, body, { principal }) => {
     const result = await withCommitTimeout(
       clock,
-      publisher.publish(messageOf(body), sessionLimitsOf(profile.mqtt)),
+      publisher.publish(messageOf(body), sessionLimitsOf(profile.mqtt), principal.name),
     );
     if (result === 'unconfirmed')
       return failedResult(

@@ -261,7 +261,7 @@ async function purge(server: ServerContext, body: Purge, tally: MessageTally): P
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {
     const found = server.broker.queues.get(name);
-    return found === null ? [] : [...tally.addQueues([name]), { type: 'purgeQueue', queue: found.opId }];
+    return found === null ? [] : [...tally.addQueues([name]), ...tally.attributed([{ type: 'purgeQueue', queue: found.opId }])];
   });
   if (outcome === 'unconfirmed') return unconfirmedResult();
   const { messages } = tally;
@@ -287,7 +287,7 @@ async function deleteQueue(
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => [
     ...tally.addQueues([name, ...letters]),
-    ...[...letters, name].map((one) => ({ type: 'endQueue', name: one }) as const),
+    ...tally.attributed([...letters, name].map((one) => ({ type: 'endQueue', name: one }))),
   ]);
   if (outcome === 'unconfirmed') return unconfirmedResult();
   for (const one of [name, ...letters]) drops.forget(one);

@@ -86,7 +86,7 @@ export const transactionCommandEndpoint = endpoint({
   responseSchema: resultSchema({}),
   needsActive: () => true,
   event: ({ type, xid, why }) => ({ order: 'transaction', why: `${type} ${xid}: ${why}` }),
-  handle: async (server, { type, xid }) => {
+  handle: async (server, { type, xid }, { principal }) => {
     const branch = server.broker.branches.get(xid);
     if (type === 'forget')
       return branch?.stage !== 'heuristic'
@@ -101,7 +101,7 @@ export const transactionCommandEndpoint = endpoint({
     if (branch?.stage !== 'prepared') return stateRefusal(server.broker, xid);
     const isFirst = await withCommitTimeout(
       server.clock,
-      new Promise<boolean>((done) => server.amqp.xa.resolve(branch, type, null, done)),
+      new Promise<boolean>((done) => server.amqp.xa.resolve(branch, type, null, done, principal.name)),
     );
     if (isFirst === 'unconfirmed') return unconfirmedResult();
     return isFirst ? doneResult({}) : stateRefusal(server.broker, xid);

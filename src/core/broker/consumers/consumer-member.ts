@@ -73,6 +73,7 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     this.consumer = {
       selector,
       client: options.client,
+      identity: options.identity,
       isSingleActive: options.isSingleActive === true && options.mode !== 'browse',
       isBrowser: options.mode === 'browse',
       obeysPrefetchMax: options.obeysPrefetchMax === true,
@@ -175,8 +176,9 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
     unacked.owner.requeue(unacked, why, annotations, isFirst && fault === 'shared' ? 'own' : fault);
   }
 
-  retried({ source }: UnackedDelivery): void {
-    source.failures += 1;
+  retried(unacked: UnackedDelivery): void {
+    unacked.owner.note('retried', unacked);
+    unacked.source.failures += 1;
     this.#membership.queue.dispatcher.counters.redelivered += 1;
   }
 

@@ -118,6 +118,7 @@ export class OpenTransaction {
     for (const [unacked] of outcomes)
       if (!this.#keepsDeliveries || !unacked.member.isAttached)
         unacked.owner.requeue(unacked, why, undefined, fault);
+      else unacked.owner.note('rolledBack', unacked, refusal);
   }
 
   #add(unacked: UnackedDelivery, outcome: Outcome): void {

@@ -7,6 +7,7 @@
  */
 import type { Message } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
+import type { HasActor } from '../operations/trail-notes.ts';
 import type { ConsumerClient, DeliveryMemory } from '../queues/consumer-capacity.ts';
 import type { Fault, LostConsumer, RejectionKind, UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
@@ -14,6 +15,8 @@ export type ConsumerOptions = Readonly<{
   /** Shown to operators as a reader of the queue. */
   clientId: string;
   client?: ConsumerClient;
+  /** For the trail. */
+  identity?: HasActor;
   /**
    * `acknowledge`: a message stays queued until its outcome. `presettled`: `take` returns it when its removal is
    * committed. `browse`: it gets each message once and removes none.

@@ -78,6 +78,7 @@ export class GroupDispatch {
       sharesUntil: 0,
       isCommitAwaited: false,
       failedMax: Infinity,
+      trail: null,
       tracking: this.tracking,
       policyOf: storedPolicy,
       search: { skipsLeft: SKIPS_MAX.shared },

@@ -10,6 +10,7 @@ import {
   writeList,
   writeNumbers,
 } from './content-codec.ts';
+import type { HasActor } from './trail-notes.ts';
 import type { MessageContent, OpId } from './message.ts';
 import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
 
@@ -23,6 +24,8 @@ export type Sender = Readonly<{
   window: number;
   /** The session that waits for the outcome, for group commit. It is not stored. */
   session?: object;
+  /** For the trail. It is not stored either. */
+  client?: HasActor | undefined;
 }>;
 
 /** For a message of MQTT, which has no duplicate ID. */

@@ -107,8 +107,10 @@ export class Assigner {
     source.markUnacked(unacked, available);
     if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
     this.#deps.context.hasOps(this.#deps.owner);
-    if (stage === 'taking') this.#deps.settlements.remove(source, number);
-    else {
+    if (stage === 'taking') {
+      this.#deps.settlements.note('taken', unacked);
+      this.#deps.settlements.remove(source, number);
+    } else {
       const numbers = (this.#transfers ??= new Map<GroupMember, number[]>()).get(member);
       if (numbers === undefined) this.#transfers.set(member, [number]);
       else numbers.push(number);

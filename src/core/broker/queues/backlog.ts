@@ -1,5 +1,6 @@
 /** What limits, monitors and operators' commands know about messages that wait, whoever reads them and however they are stored. */
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
+import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { MessageQueue } from './message-queue.ts';
@@ -15,6 +16,8 @@ export interface Backlog {
   readonly declared: DeclaredQueue | null;
   /** True if both servers have the messages. */
   readonly isDurable: boolean;
+  /** That of its messages; null unless it is durable. */
+  readonly opId: OpId | null;
   /** A purge replaces this object. */
   readonly messages: MessageQueue;
   readonly bounds: QueueBounds;

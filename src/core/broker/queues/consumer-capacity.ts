@@ -6,6 +6,7 @@ import type { ProtocolName } from '../../../base/index.ts';
 import type { Selector } from '../../selector/index.ts';
 import type { Delivery } from '../operations/delivery.ts';
 import type { Message, Qos } from '../operations/message.ts';
+import type { HasActor } from '../operations/trail-notes.ts';
 
 /** Who a consumer is, for operators. `forward`: present if it is one. Its `failure` returns why it is not sending. */
 export type ConsumerClient = Readonly<{
@@ -44,6 +45,8 @@ export interface Consumer {
   readonly obeysPrefetchMax?: boolean;
   /** For operators. Absent for an MQTT session, whose connection is found by its client ID. */
   readonly client?: ConsumerClient | undefined;
+  /** For the trail. */
+  readonly identity?: HasActor | undefined;
   /** For operators: how an MQTT client reads the queue of its own session. Times are pair time (ms). */
   progress?(): Readonly<{
     inFlight: number;

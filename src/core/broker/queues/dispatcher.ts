@@ -8,6 +8,7 @@ import type { Message } from '../operations/message.ts';
 import type { DirectSend } from '../operations/submission.ts';
 import type { Op } from '../operations/op.ts';
 import { temporaryNameIn } from '../operations/temporary-address.ts';
+import type { NoteKind } from '../operations/trail-notes.ts';
 import { BoundsKeeper } from './bounds-keeper.ts';
 import { ConnectedMembers } from './connected-members.ts';
 import type { Consumer } from './consumer-capacity.ts';
@@ -190,6 +191,10 @@ export class Dispatcher implements ScheduledDispatcher {
     if (this.#newcomers?.has(member) === true) this.#shareGroupsWith(member, consumer);
     this.#oversized.offer(member, consumer);
     this.#context.busy(this);
+  }
+
+  note(kind: NoteKind, unacked: UnackedDelivery, why?: string): void {
+    this.#settlements.note(kind, unacked, why);
   }
 
   settle(unacked: UnackedDelivery): void {

@@ -54,7 +54,7 @@ export class OversizedMessages {
     for (const [member, consumer] of members.all) mayFit ||= consumer.fits(turns.deliveryFor(member, queued));
     if (mayFit) this.#setAside = [...others, available];
     else if (source.markLeaving(queued.number)) {
-      settlements.remove(source, queued.number);
+      settlements.drop(source, queued.number, 'it was larger than its consumers accept');
       if (!isPrivate) context.clientDrops.count('tooLarge', 1);
     }
     return true;

@@ -4,18 +4,15 @@
  */
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
+import type { Actor, NoteKind } from '../operations/trail-notes.ts';
+import type { Trail } from '../operations/trail.ts';
 import type { ClientDrops } from './client-drops.ts';
 import type { DispatchedQueue, Source } from './dispatched-queue.ts';
 import type { DropCounter } from './drops.ts';
+import { DurableQueue } from './durable-queue.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
 import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
-import type {
-  Fault,
-  LostConsumer,
-  RejectionKind,
-  RequeuedDelivery,
-  UnackedDelivery,
-} from './unacked-deliveries.ts';
+import { NO_NUMBER, type Fault, type LostConsumer, type RejectionKind, type RequeuedDelivery, type UnackedDelivery } from './unacked-deliveries.ts';
 
 /** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
 const LOCAL_FAILURES_MAX = 20;
@@ -41,6 +38,8 @@ export interface DropContext {
   isCommitAwaited: boolean;
   /** See `GroupDispatch.limitFailed`. */
   failedMax: number;
+  /** See `Broker.trail`. */
+  trail: Trail | null;
   readonly drops: DropCounter;
   /** For a queue that is not declared. */
   readonly clientDrops: ClientDrops;
@@ -81,9 +80,28 @@ export class Settlements {
     this.#context.isCommitAwaited ||= isAwaited;
   }
 
-  /** The same for a message that has expired. A declared queue counts it, or keeps it as a dead letter. */
+  /** The same for a message that no member can get. */
+  drop(source: Source, number: number, why: string): void {
+    this.#note('dropped', source, number, null, why);
+    this.remove(source, number);
+  }
+
+  /** See `DeliveryOwner.note`. */
+  note(kind: NoteKind, unacked: UnackedDelivery, why?: string): void {
+    if (this.#context.trail === null) return;
+    this.#note(kind, unacked.source, unacked.number, unacked.member.consumer?.identity?.actor ?? null, why);
+  }
+
+  /** A source that was purged still has its op ID. */
+  #note(kind: NoteKind, { queue }: Source, number: number, actor: Actor | null, why?: string): void {
+    if (queue instanceof DurableQueue && number !== NO_NUMBER)
+      this.#context.trail?.note(kind, queue.opId, number, actor, why);
+  }
+
+  /** Removes a message that has expired. A declared queue counts it, or keeps it as a dead letter. */
   removeExpired(source: Source, number: number): void {
     const { declared } = this.#group;
+    this.#note('expired', source, number, null);
     if (this.#group.policy.whenExpired === 'deadLetter')
       return this.#failures.add(number, { why: 'it has expired', isCounted: false, isFinal: true });
     if (declared === null) this.#context.clientDrops.count('expired', 1);
@@ -92,12 +110,12 @@ export class Settlements {
   }
 
   /** See `DeliveryOwner.settle`. */
-  settle(unacked: UnackedDelivery): void {
+  settle(unacked: UnackedDelivery, outcome: 'acknowledged' | 'rejected' = 'acknowledged', why?: string): void {
     if (!unacked.isHeld) return;
     unacked.advance('leaving');
     unacked.counters?.onAcknowledged();
-    if (unacked.unstored === null) this.#removeSettled(unacked);
-    else unacked.whenStored(() => this.#removeSettled(unacked));
+    if (unacked.unstored === null) this.#removeSettled(unacked, outcome, why);
+    else unacked.whenStored(() => this.#removeSettled(unacked, outcome, why));
   }
 
   /** See `DeliveryOwner.refuse`. */
@@ -109,10 +127,14 @@ export class Settlements {
   ): void {
     if (!this.#isDeclared(unacked)) {
       if (unacked.isHeld) this.#context.clientDrops.count('failed', 1);
-      return this.settle(unacked);
+      return this.settle(unacked, 'rejected', why);
     }
-    if (this.isDeadLetterQueue) return this.#annotate(unacked, annotations);
+    if (this.isDeadLetterQueue) {
+      this.note('rejected', unacked, why);
+      return this.#annotate(unacked, annotations);
+    }
     this.#takeBack(unacked, () => {
+      this.note('rejected', unacked, why);
       this.#annotate(unacked, annotations);
       const { source, number } = unacked;
       if (kind === 'final' || source.failuresOf(number) >= this.#group.policy.rejectedRetries)
@@ -139,6 +161,7 @@ export class Settlements {
     fault: Fault = 'own',
   ): void {
     this.#takeBack(unacked, () => {
+      if (unacked.wasSent) this.note('released', unacked, why ?? undefined);
       this.#annotate(unacked, annotations);
       if (why !== null && this.#onFailure(unacked, why, fault)) unacked.advance('leaving');
       else unacked.requeue(why !== null);
@@ -157,6 +180,9 @@ export class Settlements {
   }
 
   #requeueStored(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
+    if (this.#context.trail !== null)
+      for (const { unacked } of deliveries)
+        if (unacked.wasSent) this.note('released', unacked, isLost ? 'its connection was lost' : 'its consumer has ended');
     const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.stored ?? undefined) : [];
     const last = failed.filter(
       (unacked) =>
@@ -191,7 +217,9 @@ export class Settlements {
     this.#returning = this.#returning.filter(({ unacked }) => unacked.isQueued);
   }
 
-  #removeSettled({ source, number, isQueued }: UnackedDelivery): void {
+  #removeSettled(unacked: UnackedDelivery, outcome: NoteKind, why?: string): void {
+    const { source, number, isQueued } = unacked;
+    this.note(outcome, unacked, why);
     if (isQueued) this.remove(source, number, this.#isSpaceScarce(source));
   }
 

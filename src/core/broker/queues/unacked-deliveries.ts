@@ -12,6 +12,7 @@ import { assert, required } from '../../../base/index.ts';
 import { type Delivery, type DeliveryFlags, NO_IDS, type TransientDelivery } from '../operations/delivery.ts';
 import { Message, NO_OP_ID, NO_PROPERTIES, type Qos } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
+import type { NoteKind } from '../operations/trail-notes.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DispatchQueue } from './dispatch-queue.ts';
 import type { ConsumerCounters } from './queue-counters.ts';
@@ -74,6 +75,8 @@ export interface DeliveryOwner {
   detach(member: GroupMember): void;
   /** Call this when a connected member may have capacity. */
   offer(member: GroupMember): void;
+  /** Adds to the trail, if there is one and the message is stored. */
+  note(kind: NoteKind, unacked: UnackedDelivery, why?: string): void;
   /** Settles a message that the member has acknowledged. */
   settle(unacked: UnackedDelivery): void;
   /**
@@ -168,6 +171,10 @@ export class UnackedDelivery {
     return this.#stage === 'lent' || this.#stage === 'direct';
   }
 
+  get wasSent(): boolean {
+    return this.delivery === TAKEN;
+  }
+
   /** True if the member has given the message an outcome, or has lost it. */
   get hasEnded(): boolean {
     return this.#stage === 'returning' || this.#stage === 'leaving' || this.#stage === 'done';
@@ -220,6 +227,7 @@ export class UnackedDelivery {
     this.number = number;
     if (this.#stage === 'direct') this.advance('lent');
     if (number !== NO_NUMBER) this.source.markUnacked(this);
+    if (this.wasSent) this.owner.note('delivered', this, 'before it was stored');
     outcome?.();
   }
 
@@ -227,6 +235,7 @@ export class UnackedDelivery {
   takeDelivery(): Delivery {
     const { delivery } = this;
     this.delivery = TAKEN;
+    this.owner.note('delivered', this);
     return delivery;
   }
 

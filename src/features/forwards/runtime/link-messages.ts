@@ -1,5 +1,5 @@
 /** How a link reads and settles its messages, whether they come from topics or from a queue. */
-import type { ForwardQueue } from '../../../core/broker/index.ts';
+import { namedActor, type ForwardQueue, type Op } from '../../../core/broker/index.ts';
 import { dropMessages, type DropMessagesDeps } from '../../../runtime/queues/index.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardLinkDeps } from './forward-link.ts';
@@ -19,8 +19,16 @@ type Deps = Pick<DropMessagesDeps, 'broker'> &
 export function linkMessages(deps: Deps, own: ForwardQueue, source: QueueSource | null): LinkMessages {
   const { positionOf, propose, proposeLater, now } = deps;
   const name = forwardQueueName(deps.target.name);
+  const actor = namedActor('forward', deps.target.name);
+  const noted = (op: Op): Op => {
+    if (op.type === 'settle') deps.broker.trail?.noteAll('forwarded', own.opId, op.numbers, actor);
+    else if (op.type === 'publish' || op.type === 'receive') deps.broker.trail?.attribute(op, { actor });
+    return op;
+  };
   const ofTopics: LinkMessages = {
-    ...{ positionOf, propose, proposeLater },
+    positionOf,
+    propose: (op, done) => propose(noted(op), done),
+    proposeLater: (op, done) => proposeLater(noted(op), done),
     reader: resolvingReader(
       own,
       (queued) => queued,
@@ -37,7 +45,7 @@ export function linkMessages(deps: Deps, own: ForwardQueue, source: QueueSource 
   return {
     reader: source.reader,
     positionOf: (message) => positionOf(source.referenceOf(message) ?? message),
-    propose: (op, done) => (op.type === 'settle' ? source.settle(op, done) : propose(op, done)),
+    propose: (op, done) => (op.type === 'settle' ? source.settle(op, done) : ofTopics.propose(op, done)),
     proposeLater: (op, done) => (op.type === 'settle' ? source.settle(op, done) : proposeLater(op, done)),
     onRefused: (numbers, why) => ofTopics.onRefused(source.reject(numbers, why), why),
     onExpired: (numbers) => ofTopics.onExpired(source.expire(numbers)),

@@ -9,6 +9,7 @@
  * repeats nothing. A message without a reference gets a new one, with a position that no destination has.
  */
 import {
+  namedActor,
   readMessage,
   type ConsumedMessage,
   type ConsumerOptions,
@@ -90,6 +91,7 @@ export class QueueSource {
     this.#consumer ??= context.broker.consumers.ofQueue(this.queue, null, {
       clientId: forwardQueueName(name),
       client,
+      identity: { actor: namedActor('forward', name) },
       mode: 'acknowledge',
       credit: () => this.#credit(),
       fits: () => true,

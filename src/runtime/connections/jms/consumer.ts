@@ -77,6 +77,7 @@ export abstract class JmsConsumer implements Link {
       obeysPrefetchMax: true,
       ...terms,
       clientId: owner.container,
+      identity: connection,
       client: {
         user: owner.user,
         address: connection.remote,

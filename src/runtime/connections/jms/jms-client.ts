@@ -90,6 +90,7 @@ export class JmsClient {
       container: identity.clientId,
       connection: parseInt(context.random.id().slice(0, 12), 16),
       window: 0,
+      client: connection,
     };
     this.heardAt = context.clock.now();
   }
@@ -193,8 +194,8 @@ export class JmsClient {
 
   /** Avoids a spread, which is slow, because this runs for each message. */
   senderIn(session: object): Required<Sender> {
-    const { container, connection, window } = this.sender;
-    return { container, connection, window, session };
+    const { container, connection, window, client } = this.sender;
+    return { container, connection, window, session, client };
   }
 
   /** `commandBytes`: null in AMQP, whose engine counts its links. */

@@ -9,7 +9,9 @@ import {
   type BranchTerms,
   type Decision,
   type PendingBranch,
+  namedActor,
 } from '../../../core/broker/index.ts';
+import type { Decider } from '../destinations.ts';
 import type { JmsContext } from './context.ts';
 import { jmsErrors, type Refusal } from './errors.ts';
 import { OpenBranches, type BranchMember, type OpenBranch } from './open-branches.ts';
@@ -108,6 +110,7 @@ export class ResourceManager {
     decision: Decision,
     by: BranchMember | null,
     done: (isFirst: boolean) => void,
+    operator = '',
   ): void {
     const { xid } = stored;
     const keepsSends = decision === 'rollback' && this.isFromBeforeForce(stored);
@@ -121,9 +124,10 @@ export class ResourceManager {
       done(isFirst);
     };
     const terms = { decision, keepsSends, isHeuristic: by === null };
-    this.#context
-      .destinations()
-      .resolve(stored, terms, resolved, by ? this.open.get(xid)?.transaction.session : undefined);
+    const decider: Decider = by
+      ? { session: this.open.get(xid)?.transaction.session, client: by.client.connection }
+      : { client: { actor: namedActor('operator', operator) } };
+    this.#context.destinations().resolve(stored, terms, resolved, decider);
   }
 
   /** Commits the branch in one phase, or prepares it with `terms`. */

@@ -3,13 +3,7 @@
  * acknowledgements that arrive together become one proposal. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3,
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
-import type {
-  ClientDropReason,
-  Delivery,
-  TransientDelivery,
-  Qos,
-  Session,
-} from '../../../core/broker/index.ts';
+import { DROPPED_BECAUSE, type ClientDropReason, type Delivery, type NoteKind, type TransientDelivery, type Qos, type Session } from '../../../core/broker/index.ts';
 import type {
   DeliveryEncoder,
   NegotiatedSettings,
@@ -74,7 +68,11 @@ export class Deliverer {
       level: settings.level,
       inFlightMax: this.#inFlightMax,
       fits: (delivery) => this.#mayGet(delivery),
-      onDropped: (unfit) => this.#countDropped(unfit === null ? 'expired' : 'tooLarge', unfit),
+      onDropped: (unfit, number) => {
+        if (unfit === null) this.#note('expired', number);
+        else this.#note('dropped', number, DROPPED_BECAUSE.unfit);
+        this.#countDropped(unfit === null ? 'expired' : 'tooLarge', unfit);
+      },
     };
     this.#window = context.windowOf(session, this.#windowSettings);
     this.#retainedSender = new RetainedSender({
@@ -101,6 +99,7 @@ export class Deliverer {
       hasCapacity: (granted) => this.#hasCapacity(granted) && !this.#memory.isFull && this.#memory.credit > 0,
       takesTransient: () => this.#hasCapacity(0),
       obeysPrefetchMax: true,
+      identity: this.#deps.connection,
       memory: this.#memory,
       progress: () => ({
         inFlight: this.#window.inFlight,
@@ -154,6 +153,7 @@ export class Deliverer {
         this.#assign(next.assignThrough);
         break;
       }
+      if ('number' in next.delivery) this.#note('delivered', next.delivery.number);
       this.#send(next.delivery, next, now);
       if (!this.#quota.allowsMore()) break;
     }
@@ -170,7 +170,7 @@ export class Deliverer {
   /** Handles a PUBACK. */
   settle(packetId: number): void {
     const acked = this.#window.settle(packetId);
-    if (typeof acked === 'number') this.#settled.push(acked);
+    if (typeof acked === 'number') this.#conclude(acked, 'acknowledged');
     else if (acked !== null) this.#deps.context.broker.groupDispatch.settle(acked);
   }
 
@@ -178,7 +178,7 @@ export class Deliverer {
   refuse(packetId: number, why: string): void {
     const acked = this.#window.settle(packetId);
     if (typeof acked === 'number') {
-      this.#settled.push(acked);
+      this.#conclude(acked, 'rejected', `a client answered ${why}`);
       this.#countDropped('failed', null);
     } else if (acked !== null)
       this.#deps.context.broker.groupDispatch.refuse(acked, `a client answered ${why}`);
@@ -187,7 +187,7 @@ export class Deliverer {
   /** Handles a PUBREC. Unknown packet identifiers are answered too, so that the client can release them. */
   release(packetId: number): void {
     const number = this.#window.release(packetId);
-    if (number !== null) this.#settled.push(number);
+    if (number !== null) this.#conclude(number, 'acknowledged');
     if (number !== null || this.#isReleasing(packetId)) this.#released.push(packetId);
     else this.#write(this.#deps.encoder.pubrel(packetId, false));
   }
@@ -197,7 +197,7 @@ export class Deliverer {
     const number = this.#window.refuse(packetId);
     if (number === null) return;
     this.#countDropped('failed', null);
-    this.#settled.push(number);
+    this.#conclude(number, 'rejected');
     this.#completed.push(number);
   }
 
@@ -221,6 +221,19 @@ export class Deliverer {
   get #inFlightMax(): number {
     const { context, settings } = this.#deps;
     return Math.min(context.options.inFlightMax, settings.receiveMax);
+  }
+
+  #conclude(number: number, outcome: NoteKind, why?: string): void {
+    this.#settled.push(number);
+    this.#note(outcome, number, why);
+  }
+
+  /** For a message of the session's own queue. */
+  #note(kind: NoteKind, number: number, why?: string): void {
+    const { trail } = this.#deps.context.broker;
+    if (trail === null) return;
+    const { opId, clientId } = this.session;
+    if (opId !== null && !trail.excludes(clientId)) trail.note(kind, opId, number, this.#deps.connection.actor, why);
   }
 
   /** A wildcard also matches temporary destinations. Routing is part of the journal's format, so their messages end here. */

@@ -320,6 +320,11 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     return first?.item ?? null;
   }
 
+  /** See `Proposer`. */
+  get actor(): Connection['actor'] {
+    return this.#connection.actor;
+  }
+
   #execute(effect: SessionEffect): void {
     switch (effect.type) {
       case 'reply':

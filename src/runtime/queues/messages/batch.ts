@@ -157,9 +157,12 @@ export class BatchTarget {
     return this.#length > 0 && storedSizeOf({ length: this.#length, bytes: this.#bytes }) >= this.#share;
   }
 
-  add(content: MessageContent): void {
+  /** Returns its operation. */
+  add(content: MessageContent): Op {
     this.#length += 1;
     this.#bytes += sizeOf(content);
-    this.ops.push({ type: 'send', name: this.#name, ...content });
+    const op: Op = { type: 'send', name: this.#name, ...content };
+    this.ops.push(op);
+    return op;
   }
 }

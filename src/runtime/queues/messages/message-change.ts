@@ -167,6 +167,7 @@ export class MessageChange {
     const targets = new Map<string, BatchTarget>();
     const fits = action.type === 'setAside' ? deadLetterSpace(broker, name) : null;
     const isCopy = action.type === 'copy';
+    const [group, actor] = [broker.queues.get(name)?.opId, this.#tally?.actor ?? null];
     let stoppedAt: number | null = null;
     for (const { number, entry } of batch) {
       const queued = queue?.get(number);
@@ -193,11 +194,15 @@ export class MessageChange {
         break;
       }
       if (this.#reserve(number)) {
-        if (entry !== null) target?.add(entry.content);
+        const op = entry && target?.add(entry.content);
+        if (op && group !== undefined)
+          broker.trail?.attribute(op, {
+            actor,
+            origin: { how: isCopy ? 'copy' : 'move', message: queued.message.opId, queue: group, number },
+          });
         taken.push(number);
       } else if ((this.held += 1) <= HELD_NUMBERS_MAX) this.heldNumbers.push(number);
     }
-    const group = broker.queues.get(name)?.opId;
     if (group === undefined || queue === undefined || taken.length === 0) return { ops: [], stoppedAt };
     const last: Op =
       action.type === 'setAside'
@@ -212,6 +217,7 @@ export class MessageChange {
         : isCopy
           ? { type: 'barrier' }
           : { type: 'settleShared', group, numbers: taken };
+    broker.trail?.attribute(last, { actor });
     return {
       ops: [
         ...[...targets.values()].flatMap(({ ops }) => ops),

@@ -191,7 +191,7 @@ export class MessageImport {
       const position = JSON.stringify(taken.at(-1)?.position);
       this.#note = { name, text: position };
       return [
-        ...target.ops,
+        ...(this.#options.tally?.attributed(target.ops) ?? target.ops),
         metadata.operation(name, position, NOTE_MS),
         ...(this.#options.tally?.add(taken.length, []) ?? []),
       ];

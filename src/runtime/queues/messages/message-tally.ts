@@ -4,9 +4,11 @@
  */
 import { countWithNoun, visibleText } from '../../../base/index.ts';
 import {
+  namedActor,
   queuedBytes,
   readMessage,
   cachedFieldsOf,
+  type Actor,
   type Broker,
   type Op,
   type QueuedMessage,
@@ -31,7 +33,7 @@ export type TalliedCommand = Readonly<{
 export type TallyNote = TalliedCommand &
   Readonly<{ text: string; briefText?: string; messages: number; next: number; isRecorded?: true }>;
 type Deps = Readonly<{
-  broker: Pick<Broker, 'headers' | 'queues'>;
+  broker: Pick<Broker, 'headers' | 'queues' | 'trail'>;
   metadata: Pick<ReplicatedMetadata, 'operation'>;
 }>;
 
@@ -39,6 +41,7 @@ export class MessageTally {
   readonly id: string;
   readonly note: string;
   readonly command: TalliedCommand;
+  readonly actor: Actor;
   /** Includes those whose change is not committed yet. */
   messages = 0;
   readonly #deps: Deps;
@@ -50,6 +53,13 @@ export class MessageTally {
     this.id = id;
     this.note = TALLY_NOTES + id;
     this.command = command;
+    this.actor = namedActor('operator', command.by);
+  }
+
+  /** Returns the operations, for which the trail will name the operator. */
+  attributed(ops: readonly Op[]): readonly Op[] {
+    for (const op of ops) this.#deps.broker.trail?.attribute(op, { actor: this.actor });
+    return ops;
   }
 
   /** Returns what to propose together with the change. It reads only the first few of `messages`. */

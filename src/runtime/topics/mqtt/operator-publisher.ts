@@ -4,6 +4,7 @@
  */
 import { bytesText, STEP_BYTES, turnsOf } from '../../../base/index.ts';
 import {
+  namedActor,
   NO_PROPERTIES,
   type MessageContent,
   type OpOutcome,
@@ -74,6 +75,7 @@ export class OperatorPublisher implements BrokerPlugin {
   async publish(
     message: OperatorMessage,
     limits: SessionLimits,
+    operator = '',
   ): Promise<Readonly<{ kind: 'done'; isMatched: boolean }> | TopicRefusal | 'inactive' | 'unconfirmed'> {
     const obstacle = formRefusal(message) ?? (await this.#whenAccepting());
     if (obstacle !== null) return obstacle;
@@ -94,9 +96,9 @@ export class OperatorPublisher implements BrokerPlugin {
     if ('reason' in admitted) return notPublished(admitted.why);
     if (this.#context.spaceGate.isFullFor(admitted))
       return notPublished(this.#admission.whyRefused(admitted).why);
-    const outcome = await this.#commit<OpOutcome>((done) =>
-      this.#context.propose({ type: 'publish', from: null, ...admitted }, done),
-    );
+    const op: Op = { type: 'publish', from: null, ...admitted };
+    this.#context.broker.trail?.attribute(op, { actor: namedActor('operator', operator) });
+    const outcome = await this.#commit<OpOutcome>((done) => this.#context.propose(op, done));
     if (outcome === 'unconfirmed') return outcome;
     return outcome.type === 'published'
       ? { kind: 'done', isMatched: outcome.isMatched }

@@ -17,6 +17,7 @@ import {
   queueAddress,
   type MessageContent,
   type Sender,
+  namedActor,
 } from '../../../../core/broker/index.ts';
 import {
   contentAt,
@@ -91,7 +92,8 @@ export class AmqpFetcher implements IntakeSource<Fetched> {
     this.#hop = hopOf(pair, target.name, 'fetch');
     this.#workedAt = clock.now();
     this.#fetchSpace = new FetchSpace(deps.context.broker, deps.link.metadata, deps.queue);
-    this.sender = { container: reader.clientId, connection: 0, window: 0 };
+    const client = { actor: namedActor('forward', target.name) };
+    this.sender = { container: reader.clientId, connection: 0, window: 0, client };
     incoming.accept({}, { message: (delivery) => this.#receive(delivery), detached: () => undefined });
     this.#updateCredit();
   }

@@ -1,5 +1,5 @@
 /** What a trail says, beyond the operations of its entry. */
-import type { OpId } from '../operations/message.ts';
+import type { OpId } from './message.ts';
 
 /** Their order is part of the trail's encoding, here and below. */
 export const ACTOR_KINDS = ['client', 'operator', 'forward', 'server'] as const;
@@ -77,3 +77,10 @@ export type EntryTrail = Readonly<{
   /** Patterns for the client IDs of MQTT sessions that have no notes. */
   excluded: readonly string[];
 }>;
+
+export const DROPPED_BECAUSE = {
+  full: 'the queue was full',
+  disk: 'the queue had reached its share of the disk',
+  age: 'it was older than its forward allows',
+  unfit: 'it was larger than its client accepts, or not meant for it',
+} as const;

@@ -16,10 +16,10 @@
  *     7 notes      u8 kind, first number, count, actor
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { readList } from '../operations/content-codec.ts';
-import { NO_OP_ID, NO_PROPERTIES, type OpId } from '../operations/message.ts';
-import { decodeOps, encodeOp } from '../operations/op-codec.ts';
-import type { Op } from '../operations/op.ts';
+import { readList } from './content-codec.ts';
+import { NO_OP_ID, NO_PROPERTIES, type OpId } from './message.ts';
+import { decodeOps, encodeOp } from './op-codec.ts';
+import type { Op } from './op.ts';
 import {
   ACTOR_KINDS,
   NOTE_KINDS,
@@ -28,7 +28,7 @@ import {
   type EntryTrail,
   type Note,
   type OpNote,
-} from './notes.ts';
+} from './trail-notes.ts';
 
 export const TAGS = { end: 0, actor: 1, ops: 2, origin: 3, time: 4, queue: 5, why: 6, notes: 7 } as const;
 
