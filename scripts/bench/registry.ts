@@ -16,6 +16,7 @@ import { slowLine } from './benches/slow-line.ts';
 import { startup } from './benches/startup.ts';
 import { sync } from './benches/sync.ts';
 import { throughput } from './benches/throughput.ts';
+import { trace } from './benches/trace.ts';
 
 export const BENCHES: readonly Bench[] = [
   throughput,
@@ -32,6 +33,7 @@ export const BENCHES: readonly Bench[] = [
   queueForward,
   connections,
   crowd,
+  trace,
   profile,
 ];
 

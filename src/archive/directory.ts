@@ -1,5 +1,6 @@
 /** The files of an archive, which commands may read while it runs. docs/internals/archive.md describes them. */
-import { readdir, readFile, stat, statfs } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { readdir, readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { errorText, nullIfMissing } from '../base/index.ts';
@@ -11,6 +12,8 @@ export const FORMAT = 1;
 export const [FORMAT_FILE, FACTS_FILE] = ['archive.format', 'timeline.json'];
 /** Ends the name of whatever is not complete. A start deletes it. */
 export const UNFINISHED = '.new';
+
+const FILE_NAME = /^(\d{20})(?:\.seg|-(\d+)\.backup|-(?:(part|base)-)?(\d+)\.index)$/;
 
 /** The disk may be the witness's too, so the archive leaves this much of it free. */
 const RESERVE = { bytes: 256 * 1024 * 1024, part: 0.05 } as const;
@@ -29,6 +32,18 @@ type Check = Readonly<z.infer<typeof archiveCheckSchema>>;
 /** `at`: on the active server's clock, and not before the time of entry `seq`. */
 export type Base = Readonly<{ path: string; seq: number; at: number; bytes: number; check: Check | null }>;
 type SegmentFile = Readonly<{ path: string; firstSeq: number; bytes: number }>;
+/**
+ * `entries`: it is about those from `first` through `last`. The others are about the messages in the base backup of entry
+ * `last`. There are `parts` of them, a number that only the one of the kind `base` has.
+ */
+export type IndexFile = Readonly<{
+  path: string;
+  kind: 'entries' | 'part' | 'base';
+  first: number;
+  last: number;
+  parts: number;
+  bytes: number;
+}>;
 
 /** Base backups and an unbroken chain of entries, each oldest first. */
 export type Timeline = Readonly<{
@@ -37,17 +52,20 @@ export type Timeline = Readonly<{
   facts: TimelineFacts;
   bases: readonly Base[];
   segments: readonly SegmentFile[];
+  indexes: readonly IndexFile[];
 }>;
 
 export const timelinePath = (directory: string, number: number): string =>
   join(directory, String(number).padStart(6, '0'));
 export const baseName = (seq: number, at: number): string =>
   `${String(seq).padStart(20, '0')}-${Math.ceil(at)}.backup`;
+export const indexName = (first: number, rest: number | `${'part' | 'base'}-${number}`): string =>
+  `${String(first).padStart(20, '0')}-${rest}.index`;
 export const checkPath = ({ path }: Pick<Base, 'path'>): string => `${path}.check`;
 
 export const sizeOf = (timelines: readonly Timeline[]): number =>
   timelines
-    .flatMap(({ bases, segments }) => [...bases, ...segments])
+    .flatMap(({ bases, segments, indexes }) => [...bases, ...segments, ...indexes])
     .reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** What is known from a base backup alone. Its date is a moment after its last entry, so that moment is not covered. */
@@ -80,25 +98,31 @@ export async function readTimelines(directory: string): Promise<Timeline[]> {
   return timelines;
 }
 
-async function readTimeline(directory: string, number: number): Promise<Timeline> {
+export async function readTimeline(directory: string, number: number): Promise<Timeline> {
   const path = timelinePath(directory, number);
-  const [bases, segments]: [Base[], SegmentFile[]] = [[], []];
-  for (const name of ((await readdir(path).catch(nullIfMissing)) ?? []).sort()) {
-    const [, seq, at] = /^(\d{20})(?:\.seg|-(\d+)\.backup)$/.exec(name) ?? [];
-    const file = join(path, name);
-    const bytes = seq === undefined ? undefined : (await stat(file).catch(nullIfMissing))?.size;
+  // First, so that the segments have at least what it says.
+  const stored = await readJson(join(path, FACTS_FILE), factsSchema);
+  const names = ((await readdir(path).catch(nullIfMissing)) ?? []).sort();
+  const [bases, segments, indexes]: [Base[], SegmentFile[], IndexFile[]] = [[], [], []];
+  for (const name of names) {
+    const [, digits, at, kind, count] = FILE_NAME.exec(name) ?? [];
+    const [file, seq] = [join(path, name), Number(digits)];
+    // There are thousands, and an asynchronous call takes ten times as long.
+    const bytes = digits === undefined ? undefined : statSync(file, { throwIfNoEntry: false })?.size;
     if (bytes === undefined) continue;
-    if (at === undefined) segments.push({ path: file, firstSeq: Number(seq), bytes });
-    else {
+    if (at !== undefined) {
       const check = await readJson(checkPath({ path: file }), archiveCheckSchema);
-      bases.push({ path: file, seq: Number(seq), at: Number(at), bytes, check });
-    }
+      bases.push({ path: file, seq, at: Number(at), bytes, check });
+    } else if (count === undefined) segments.push({ path: file, firstSeq: seq, bytes });
+    else if (kind === 'part' || kind === 'base')
+      indexes.push({ path: file, kind, first: seq, last: seq, parts: Number(count), bytes });
+    else indexes.push({ path: file, kind: 'entries', first: seq, last: Number(count), parts: 1, bytes });
   }
-  const facts = (await readJson(join(path, FACTS_FILE), factsSchema)) ?? {
+  const facts = stored ?? {
     ...{ gap: null, shortenedAt: null },
     ...{ complete: completeWith(bases.at(-1)), formats: { journal: 1, store: 1 } },
   };
-  return { number, path, facts, bases, segments };
+  return { number, path, facts, bases, segments, indexes };
 }
 
 /** Returns null if the file is missing or damaged. No restore depends on such a file. */

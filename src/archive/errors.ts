@@ -14,6 +14,10 @@ export const archiveErrors = {
     `the disk of ${directory} has only ${bytesText(free)} free. Make space on it`,
   LS_ARCHIVE_DAMAGED: (path: string, why: string) =>
     `${path} is damaged: ${why}. Earlier moments can still be restored, and so can those from the next base backup on`,
+  LS_ARCHIVE_INDEX: (why: string) =>
+    `the index for traces can't be written: ${why}. No message is lost by that`,
+  LS_ARCHIVE_INDEX_DAMAGED: (path: string, why: string) =>
+    `${path} is damaged: ${why}. Delete it, and it is written again`,
   LS_ARCHIVE_DIFFERS: (earlier: string, later: string) =>
     `${earlier} and the entries after it don't give the same state as ${later}. Run lockstep store check on the pair, and report this as a bug if it finds nothing`,
   LS_ARCHIVE_NOT_COVERED: (target: string, nearest: string) =>

@@ -7,3 +7,6 @@ export { readLocalStatus, type LocalStatus } from './status.ts';
 export { findTarget, type Before } from './target.ts';
 export { verifyTimeline } from './verify.ts';
 export { writeBackupAt } from './write-backup.ts';
+export { lastIndexed, missingIn } from './trace/coverage.ts';
+export type { TracedMessage } from './trace/search.ts';
+export { trace, type TraceReport } from './trace/trace.ts';

@@ -8,7 +8,11 @@ export const archivesOption = named(
       "Secret from which the archive's key is derived. Use at least 20 random characters. It does not change with pair.secret.",
       { form: 'secret', relation: 'same' },
     ),
-    trail: flag(true, 'The journal also records senders, deliveries and outcomes, for `lockstep archive trace`.', { relation: 'same' }),
+    trail: flag(
+      true,
+      'The journal also records senders, deliveries and outcomes, for `lockstep archive trace`.',
+      { relation: 'same' },
+    ),
     trailExcludes: list(
       'client IDs',
       'MQTT sessions that traces leave out, because each message goes to very many. `*` stands for any text.',

@@ -10,7 +10,7 @@ import type { StateStore } from '../ports/index.ts';
 import { readBackup, readBackupHead, type BackupHead } from '../rescue/index.ts';
 import { requireSpace, UNFINISHED, type Base, type Timeline } from './directory.ts';
 import { archiveError } from './errors.ts';
-import { readEntriesAfter } from './read-entries.ts';
+import { readEntriesAfter, type Place } from './read-entries.ts';
 
 /** The broker keeps the entries since the last checkpoint in memory. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024;
@@ -38,7 +38,15 @@ export type RestoredState = Readonly<{
   position: JournalPosition;
   /** The time of the last entry; null if none with a time was applied. */
   at: number | null;
+  /**
+   * Applies further entries, as far as the timeline has them, and returns the position then. The fields above don't follow.
+   * `before` is called before each.
+   */
+  advance: (timeline: Timeline, through: number, before?: BeforeEntry) => Promise<JournalPosition>;
 }>;
+
+/** `position`: the one after this entry. */
+type BeforeEntry = (entry: Entry, place: Place, position: JournalPosition) => Promise<void> | undefined;
 
 export async function withRestoredState<T>(
   request: StateRequest,
@@ -71,7 +79,12 @@ async function restore(
     progress?.('Reading the base backup', (installed += chunk.length), base.bytes);
   });
   await store.finishInstall(head.origin.last.seq);
-  const state = { position: head.origin as JournalPosition, unsaved: 0, lastBatch: null as Entry | null };
+  const state = {
+    position: head.origin as JournalPosition,
+    unsaved: 0,
+    lastBatch: null as Entry | null,
+    next: null as Place | null,
+  };
   const broker = new Broker();
   broker.load(store);
   broker.observeQueues(observer ?? null);
@@ -86,22 +99,40 @@ async function restore(
     state.unsaved = 0;
     return true;
   };
-  if (through > base.seq)
-    await readEntriesAfter(timeline, head.origin, (entry) => {
-      if (entry.seq > through) return false;
-      state.position = positionAfter(state.position, entry) as JournalPosition; // The reader has checked it.
+  const advance: RestoredState['advance'] = async (source, last, before) => {
+    const apply = (
+      entry: Entry,
+      { file, offset }: Place,
+      position: JournalPosition,
+    ): true | Promise<true> => {
+      state.position = position;
+      state.next = { file, offset: offset + entry.bytes.length };
       if (entry.kind === 'batch') broker.apply((state.lastBatch = entry).body, entry.seq);
-      progress?.('Applying entries', entry.seq - base.seq, through - base.seq);
       state.unsaved += entry.bytes.length;
       return Math.max(state.unsaved, broker.freshBytes) < CHECKPOINT_BYTES || checkpoint();
-    }).catch((error: unknown) => {
-      // What follows the target does not matter.
-      if (state.position.last.seq < through) throw error;
-    });
+    };
+    const onEntry = (entry: Entry, place: Place): boolean | Promise<boolean> => {
+      if (entry.seq > last) return false;
+      const position = positionAfter(state.position, entry) as JournalPosition; // The reader has checked it.
+      return (
+        before?.(entry, place, position)?.then(() => apply(entry, place, position)) ??
+        apply(entry, place, position)
+      );
+    };
+    if (state.position.last.seq < last)
+      await readEntriesAfter(source, state.position, onEntry, state.next).catch((error: unknown) => {
+        // What follows the target does not matter.
+        if (state.position.last.seq < last) throw error;
+      });
+    return state.position;
+  };
+  await advance(timeline, through, ({ seq }): undefined => {
+    progress?.('Applying entries', seq - base.seq, through - base.seq);
+  });
   const { position, lastBatch } = state;
   if (position.last.seq < through)
     throw archiveError('LS_ARCHIVE_DAMAGED', timeline.path, `entry ${position.last.seq + 1} is missing`);
   do await checkpoint();
   while (broker.hasOrphanedPages);
-  return { broker, store, head, formats, position, at: lastBatch && timeOfEntry(lastBatch.body) };
+  return { broker, store, head, formats, position, advance, at: lastBatch && timeOfEntry(lastBatch.body) };
 }

@@ -9,13 +9,19 @@ export type Limits = Readonly<{ keepMs: number; sizeMax: number }>;
 export type Deletion = Readonly<{ paths: readonly string[]; until: number; isEarly: boolean }>;
 
 /** The pair's clock dates the files. So an archive whose pair is gone keeps what it has. */
-export function isBaseDue({ bases, segments, facts }: Timeline, { keepMs, sizeMax }: Limits): boolean {
+export function isBaseDue(
+  { bases, segments, indexes, facts }: Timeline,
+  { keepMs, sizeMax }: Limits,
+): boolean {
   const base = bases.at(-1);
   if (base === undefined) return true;
   if (base.check === null) return false;
   const intervalMs = Math.min(keepMs, base.check.failure === null ? DAY_MS : HOUR_MS);
-  const later = segments.filter(({ firstSeq }) => firstSeq > base.seq);
-  const bytes = later.reduce((sum, segment) => sum + segment.bytes, 0);
+  const later = [
+    ...segments.filter(({ firstSeq }) => firstSeq > base.seq),
+    ...indexes.filter(({ first }) => first > base.seq),
+  ];
+  const bytes = later.reduce((sum, file) => sum + file.bytes, 0);
   return Math.abs(facts.complete.at - base.at) >= intervalMs || bytes >= Math.max(sizeMax / 10, base.bytes);
 }
 
@@ -34,18 +40,20 @@ export function nextDeletion(
   if (oldest === undefined || kept === undefined) return null;
   const [first, second] = oldest.bases;
   // A crash may have interrupted the last deletion.
-  const left = first === undefined ? [oldest.path] : segmentsBefore(oldest, first);
+  const left = first === undefined ? [oldest.path] : filesBefore(oldest, first);
   if (left.length > 0) return { paths: left, until: first?.at ?? oldest.facts.complete.at, isEarly: false };
   if (first === undefined || first === kept) return null;
   const until = second?.at ?? oldest.facts.complete.at;
   const isEarly = until > now - keepMs;
   if (isEarly && sizeOf(timelines) <= sizeMax) return null;
-  const rest = second === undefined ? [oldest.path] : segmentsBefore(oldest, second);
+  const rest = second === undefined ? [oldest.path] : filesBefore(oldest, second);
   return { paths: [checkPath(first), first.path, ...rest], until, isEarly };
 }
 
-/** The segments that a restore from this base backup does not need. */
-const segmentsBefore = ({ segments }: Timeline, { seq }: Base): string[] =>
-  segments
-    .filter((_, index) => (segments[index + 1]?.firstSeq ?? Infinity) <= seq + 1)
-    .map(({ path }) => path);
+/** The segments that a restore from this base backup does not need, and the index files that go with them. */
+function filesBefore({ segments, indexes }: Timeline, { seq }: Base): string[] {
+  const old = segments.filter((_, index) => (segments[index + 1]?.firstSeq ?? Infinity) <= seq + 1);
+  const kept = segments[old.length]?.firstSeq ?? seq + 1;
+  const outdated = indexes.filter(({ kind, last }) => last < (kind === 'entries' ? kept : seq));
+  return [...outdated, ...old].map(({ path }) => path);
+}

@@ -12,6 +12,7 @@ import { ArchiveError, archiveError } from './errors.ts';
 import { Receiver } from './receiver.ts';
 import { ServerLink, type ArchiveAccess } from './server-link.ts';
 import { reportOf, writeProgress } from './status.ts';
+import { setProperties } from './trace/coverage.ts';
 import { Upkeep } from './upkeep.ts';
 
 const INTERVAL_MS = { exchange: 1_000, receive: 100, confirm: 500, upkeep: 2_000, failure: 2_000 } as const;
@@ -25,6 +26,8 @@ export type ArchiveSettings = Readonly<{
   keepMs: number;
   /** Null: half of the disk. */
   sizeMax: number | null;
+  /** The properties by which a trace finds messages. */
+  properties?: readonly string[];
   signal: AbortSignal;
   log: Log;
 }>;
@@ -68,7 +71,8 @@ async function lockOf(directory: string): Promise<ServerLock> {
     }
 }
 
-async function follow({ directory, access, keepMs, sizeMax, signal, log }: ArchiveSettings): Promise<void> {
+async function follow(settings: ArchiveSettings): Promise<void> {
+  const { directory, access, keepMs, sizeMax, properties = [], signal, log } = settings;
   const clock = new SystemClock();
   const limits = { keepMs, sizeMax: sizeMax ?? (await diskOf(directory)).size / 2 };
   const { min, max, partOfAll } = SEGMENT_BYTES;
@@ -84,6 +88,8 @@ async function follow({ directory, access, keepMs, sizeMax, signal, log }: Archi
       lagMs: receiver.lagMs,
       stopped: stopped(),
     });
+  if (await setProperties(directory, properties))
+    log.write({ level: 'info', text: 'The index is written again, because it needs a further property' });
   const timelines = await readTimelines(directory);
   const receiver: Receiver = await Receiver.open({ ...common, segmentBytes, links, report }, timelines);
   const upkeep: Upkeep = new Upkeep({ ...common, limits, receiver }, timelines);
@@ -122,6 +128,9 @@ async function follow({ directory, access, keepMs, sizeMax, signal, log }: Archi
       unreachable: links.flatMap(({ last }) => (typeof last === 'string' ? [last] : [])),
     });
   signal.addEventListener('abort', () => links.forEach((link) => link.close()));
+  // The reader ends last, so that it gets all entries.
+  const written = new AbortController();
+  const indexing = repeat('index', INTERVAL_MS.confirm, () => upkeep.indexNew(written.signal));
   await Promise.all([
     ...links.map((link) => repeat(link.address, INTERVAL_MS.exchange, () => receiver.exchange(link))),
     repeat('receive', INTERVAL_MS.receive, () => receiver.step()),
@@ -129,5 +138,10 @@ async function follow({ directory, access, keepMs, sizeMax, signal, log }: Archi
     repeat('delete', INTERVAL_MS.upkeep, () => upkeep.deleteOld()),
     repeat('base', INTERVAL_MS.upkeep, () => upkeep.renewBase()),
   ]);
-  await receiver.writer?.close();
+  try {
+    await receiver.writer?.close();
+  } finally {
+    written.abort();
+    await indexing;
+  }
 }

@@ -1,21 +1,23 @@
 /** Tests a restore: the previous base backup and the entries after it must give the same state as this base backup. */
-import { dateText, errorText } from '../base/index.ts';
+import { countWithNoun, dateText, errorText, nullIfMissing } from '../base/index.ts';
+import { platform } from '../io/platform/index.ts';
 import { readBackupHead } from '../rescue/index.ts';
 import { checkPath, writeJson, type Base, type Timeline } from './directory.ts';
 import { archiveError } from './errors.ts';
 import { readEntriesAfter } from './read-entries.ts';
 import { withRestoredState, type Progress } from './restored-state.ts';
+import { damagedIndexIn, IndexReader } from './trace/index-file.ts';
 
-/** The first one of a timeline is only restored and read. Rejects with the reason of a failure. */
+/** The first one of a timeline is only restored and read. Rejects with the reason of a failure. `scratch`: as in `StateRequest`. */
 export async function verifyBase(
-  directory: string,
+  scratch: string,
   timeline: Timeline,
   base: Base,
   progress?: Progress,
 ): Promise<void> {
   const digestFrom = (from: Base): Promise<string> =>
     withRestoredState(
-      { timeline, base: from, through: base.seq, scratch: directory, progress },
+      { timeline, base: from, through: base.seq, scratch, progress },
       ({ broker, position }) => `${position.chain} ${broker.digest()}`,
     );
   const digest = await digestFrom(base);
@@ -24,7 +26,7 @@ export async function verifyBase(
     throw archiveError('LS_ARCHIVE_DIFFERS', previous.path, base.path);
 }
 
-/** Tests each base backup again and records the result, and then reads the entries after the last one. */
+/** Tests each base backup again and records the result, and then reads the entries after the last one, and the index. */
 export async function* verifyTimeline(
   directory: string,
   timeline: Timeline,
@@ -40,4 +42,22 @@ export async function* verifyTimeline(
     const read = readBackupHead(path).then(({ origin }) => readEntriesAfter(timeline, origin, () => true));
     yield { what: 'the entries since then', failure: await failureOf(read) };
   }
+  if (timeline.indexes.length > 0) yield { what: 'the index', failure: await checkIndex(timeline, progress) };
+}
+
+/** Deletes the damaged files, so that they are written again. Returns null if there are none. */
+async function checkIndex({ indexes }: Timeline, progress?: Progress): Promise<string | null> {
+  const damaged: string[] = [];
+  for (const [n, { path }] of indexes.entries())
+    try {
+      progress?.('Reading the index', n, indexes.length);
+      new IndexReader(path).check();
+    } catch (error) {
+      if (damagedIndexIn(error) === null) nullIfMissing(error);
+      else damaged.push(path);
+    }
+  for (const path of damaged) await platform.remove(path, { force: true });
+  return damaged.length === 0
+    ? null
+    : `deleted ${countWithNoun(damaged.length, 'damaged file')}, such as ${damaged[0]}. Check the disk. The archive writes its index again`;
 }

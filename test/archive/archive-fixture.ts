@@ -1,9 +1,9 @@
 /** Writes an archive without servers. Entry n retains a message on the topic t/n. */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { readTimelines, type Timeline } from '../../src/archive/directory.ts';
+import { FORMAT, FORMAT_FILE, readTimelines, type Timeline } from '../../src/archive/directory.ts';
 import { findTarget, writeBackupAt, type Before } from '../../src/archive/index.ts';
 import { TimelineWriter, type NewBase } from '../../src/archive/timeline-writer.ts';
 import { ByteWriter } from '../../src/base/index.ts';
@@ -29,15 +29,17 @@ export class ArchiveFixture {
   readonly entries: Entry[] = [];
   directory = '';
 
-  /** Its first base backup is of the claim, entry 1, at the time 1,000. */
-  static async create(): Promise<ArchiveFixture> {
+  /** Its first base backup is of the claim, entry 1, at the time 1,000. `claim`: that of a pair, whose entries `adopt` then takes. */
+  static async create(claim?: Entry): Promise<ArchiveFixture> {
     const fixture = new ArchiveFixture();
     fixture.directory = await mkdtemp(join(tmpdir(), 'lockstep-archive-'));
     onTestFinished(async () => {
       await fixture.writer.close();
       await rm(fixture.directory, { recursive: true });
     });
-    fixture.#seal('claim', (writer) => writer.raw(Buffer.from('first')));
+    await writeFile(join(fixture.directory, FORMAT_FILE), `${FORMAT}\n`);
+    if (claim === undefined) fixture.#seal('claim', (writer) => writer.raw(Buffer.from('first')));
+    else fixture.skip([claim]);
     await fixture.startTimeline(1, 1_000);
     return fixture;
   }
@@ -45,7 +47,8 @@ export class ArchiveFixture {
   async startTimeline(number: number, at: number): Promise<void> {
     await this.writer?.close();
     const complete = { seq: this.position.last.seq, at: at - 1 };
-    const facts = { gap: null, complete, formats: FORMATS, shortenedAt: null };
+    const gap = number === 1 ? null : { from: at - 1, to: at, why: 'of a test' };
+    const facts = { gap, complete, formats: FORMATS, shortenedAt: null };
     this.writer = await TimelineWriter.create(
       this.directory,
       { number, facts },
@@ -75,6 +78,27 @@ export class ArchiveFixture {
     await this.writer.update({ complete: { seq: this.position.last.seq, at: times.at(-1) } });
   }
 
+  /** Archives entries of a pair. */
+  async adopt(entries: readonly Entry[], at: number): Promise<void> {
+    this.skip(entries);
+    for (const entry of entries) await this.writer.append([entry]);
+    await this.writer.update({ complete: { seq: this.position.last.seq, at } });
+  }
+
+  /** The archive misses these entries, so only a new timeline can follow. */
+  skip(entries: readonly Entry[]): void {
+    for (const entry of entries) this.position = positionAfter(this.position, entry);
+    this.entries.push(...entries);
+  }
+
+  /** The pair continues after this entry, with another claim. */
+  fork(last: number): void {
+    const kept = this.entries.splice(0).slice(0, last);
+    this.position = journalStart;
+    this.skip(kept);
+    this.#seal('claim', (writer) => writer.raw(Buffer.from('fork')), this.position.last.epoch + 1);
+  }
+
   /** `skipped`: an entry that the pair has not applied. */
   async addBase(at: number, skipped?: number): Promise<void> {
     await this.writer.startSegment();
@@ -92,14 +116,14 @@ export class ArchiveFixture {
     return head.origin.last.seq;
   }
 
-  #seal(kind: Entry['kind'], write: (writer: ByteWriter) => void): Entry {
+  #seal(kind: Entry['kind'], write: (writer: ByteWriter) => void, epoch = 1): Entry {
     const writer = new ByteWriter();
     openEntry(writer);
     write(writer);
     const { last, chain } = this.position;
     const entry = sealEntry(writer, {
       kind,
-      epoch: 1,
+      epoch,
       seq: last.seq + 1,
       committed: last.seq,
       before: chain,

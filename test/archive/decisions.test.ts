@@ -69,6 +69,7 @@ describe('retention', () => {
     path: 'timeline',
     facts: { complete: { at } },
     bases,
+    indexes: [],
     segments: firstSeqs.map((firstSeq) => ({ path: `s${firstSeq}`, firstSeq, bytes: 10 })),
   });
   const three = (...checks: (object | null)[]) => [

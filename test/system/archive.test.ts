@@ -209,5 +209,12 @@ test('a standby with the last release applies entries with a trail to the same s
   await archive.waitUntilCurrent();
   const backup = await archive.run('backup', '--output', join(pair.home, 'all.backup'));
   expect(backup.output).toContain('of timeline 1, from');
+  const reader = await connectAsync(`mqtt://127.0.0.1:${pair.ports.primary.mqtt}`, { clientId: 'reader' });
+  await reader.subscribeAsync('$queue/orders', { qos: 1 });
+  await expect.poll(() => ordersOn(pair, 'primary')).toBe(0);
+  await reader.endAsync();
+  await send(pair, 'orders', 5);
+  await archive.waitUntilCurrent();
+  expect((await archive.run('trace', '--newer-than', '1h')).output).toContain('acknowledged by "reader"');
   await expectEqualStores(pair, (broker) => expect(broker.queue('orders').messages.length).toBe(5));
 });

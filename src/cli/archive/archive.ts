@@ -3,14 +3,19 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseQuantity, SIZE_UNITS } from '../../base/index.ts';
 import { platform } from '../../io/platform/index.ts';
+import { withConditions } from '../messages/condition-flags.ts';
+import { parseCount } from '../queues/message-choice.ts';
 import { withProfile, type TargetOptions } from '../target-options.ts';
 import { parseCertainTimeSpan } from '../terminal/duration.ts';
+import { payloadFormatOption } from '../terminal/message-lines.ts';
 import type { BackupOptions } from './backup.ts';
-import { parseBefore } from './moment.ts';
+import { parseBefore, parseMoment } from './moment.ts';
 import type { ServeOptions } from './serve-archive.ts';
+import type { TraceOptions } from './trace.ts';
 
 const KEEP_MS = 14 * 86_400_000;
 const SIZE_MIN = 1024 * 1024;
+const [TRACED_USUAL, PROPERTIES_MAX] = [20, 3] as const;
 
 type DirectoryOption = Readonly<{ directory: string }>;
 
@@ -38,6 +43,14 @@ export function addArchiveCommand(program: Command): void {
         .env('LOCKSTEP_ARCHIVE_SIZE_MAX')
         .argParser(parseSize),
     )
+    .addOption(
+      new Option(
+        '--trace-properties <names>',
+        'up to three properties by which a trace finds messages, such as orderId,customer',
+      )
+        .env('LOCKSTEP_ARCHIVE_TRACE_PROPERTIES')
+        .argParser(parseProperties),
+    )
     .action(async (file: string, options: ServeOptions) =>
       process.exit(await (await import('./serve-archive.ts')).serveArchive(file, options)),
     );
@@ -51,6 +64,22 @@ export function addArchiveCommand(program: Command): void {
     .option('--timeline <number>', 'use only this timeline, if an entry is in several', parseTimeline)
     .requiredOption('--output <file>', 'backup file')
     .action(async (options: BackupOptions) => (await import('./backup.ts')).writeBackup(options));
+  withConditions(withDirectory(group.command('trace')))
+    .description('show what became of a message: its sender, its queues, each delivery, and how it ended')
+    .argument('[id]', 'a message ID, a correlation ID, or the value of an indexed property', parseId)
+    .option(
+      '--since <time>',
+      'only messages that were sent from this time on, such as "2027-01-05 09:00" or 09:00',
+      parseMoment,
+    )
+    .option('--until <time>', 'only messages that were sent before this time', parseMoment)
+    .option('--count <number>', 'show at most this many messages', parseCount, TRACED_USUAL)
+    .option('--body', 'also show the bodies', false)
+    .addOption(payloadFormatOption())
+    .option('--json', 'print JSON, with bodies in base64', false)
+    .action(async (id: string | undefined, options: TraceOptions, command: Command) =>
+      (await import('./trace.ts')).showTrace(id, options, (why) => command.error(`error: ${why}`)),
+    );
   withDirectory(group.command('verify'))
     .description('read the whole archive, and test a restore from each base backup to the next')
     .action(async (options: DirectoryOption) => (await import('./verify.ts')).verifyArchive(options));
@@ -83,4 +112,17 @@ function parseTimeline(typed: string): number {
   if (!/^\d+$/.test(typed.trim()))
     throw new InvalidArgumentError('Use a number from lockstep archive status.');
   return Number(typed);
+}
+
+function parseId(typed: string): string {
+  if (typed.trim() === '') throw new InvalidArgumentError('It must not be empty.');
+  return typed;
+}
+
+/** The flag may be repeated. */
+function parseProperties(typed: string, before: readonly string[] | undefined): readonly string[] {
+  const names = [...new Set([...(before ?? []), ...typed.split(/[\s,;]+/).filter((name) => name !== '')])];
+  if (names.length > PROPERTIES_MAX)
+    throw new InvalidArgumentError(`Name at most ${PROPERTIES_MAX} properties.`);
+  return names;
 }

@@ -13,6 +13,9 @@ export function parseBefore(typed: string): NonNullable<Before> {
   return /^\d{1,15}$/.test(text) ? { entry: Number(text) } : { time: parseTime(text, Date.now()) };
 }
 
+export const parseMoment = (typed: string): number =>
+  parseTime(typed.trim().replaceAll(/\s+/g, ' '), Date.now());
+
 function parseTime(text: string, now: number): number {
   const { day, hour, minute = '00', second = '00', fraction = '', zone } = MOMENT.exec(text)?.groups ?? {};
   const offset = zone === undefined ? '' : offsetText(zone);

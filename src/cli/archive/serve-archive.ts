@@ -4,10 +4,18 @@ import { dropPrivileges } from '../drop-privileges.ts';
 import { runInForeground } from '../terminal/foreground.ts';
 import { readAccessFile } from './access-file.ts';
 
-export type ServeOptions = Readonly<{ directory: string; keep: number; sizeMax?: number }>;
+export type ServeOptions = Readonly<{
+  directory: string;
+  keep: number;
+  sizeMax?: number;
+  traceProperties?: readonly string[];
+}>;
 
 /** Returns the exit code. */
-export const serveArchive = (file: string, { directory, keep, sizeMax }: ServeOptions): Promise<number> =>
+export const serveArchive = (
+  file: string,
+  { directory, keep, sizeMax, traceProperties: properties = [] }: ServeOptions,
+): Promise<number> =>
   runInForeground('archive', async (log, stopped) => {
     const access = await readAccessFile(file);
     // Root would leave files that the service can't read.
@@ -17,5 +25,5 @@ export const serveArchive = (file: string, { directory, keep, sizeMax }: ServeOp
     // `lockstep pair` has started it, and is gone.
     process.once('disconnect', () => controller.abort());
     const { signal } = controller;
-    await runArchive({ directory, access, keepMs: keep, sizeMax: sizeMax ?? null, signal, log });
+    await runArchive({ directory, access, keepMs: keep, sizeMax: sizeMax ?? null, properties, signal, log });
   });

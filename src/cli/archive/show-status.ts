@@ -1,6 +1,20 @@
 /** Shows the state of the archive on this machine, from its files. */
-import { readLocalStatus, sizeOf, type LocalStatus, type Timeline } from '../../archive/index.ts';
-import { bytesText, dateText, durationText, roundedTimeText, zonedText } from '../../base/index.ts';
+import {
+  lastIndexed,
+  missingIn,
+  readLocalStatus,
+  sizeOf,
+  type LocalStatus,
+  type Timeline,
+} from '../../archive/index.ts';
+import {
+  bytesText,
+  countWithNoun,
+  dateText,
+  durationText,
+  roundedTimeText,
+  zonedText,
+} from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 
@@ -41,6 +55,11 @@ function summaryOf({ isRunning, progress, timelines: all }: LocalStatus, now: nu
     unreachable: isRunning ? (progress?.unreachable ?? []) : [],
     bytes: sizeOf(all),
     timelines: timelines.map(rangeOf),
+    entriesNotIndexed: timelines
+      .flatMap((timeline) =>
+        missingIn(timeline, Math.max(timeline.facts.complete.seq, lastIndexed(timeline))),
+      )
+      .reduce((sum, { after, through }) => sum + through - after, 0),
     verifiedAt: checks.findLast(({ failure }) => failure === null)?.at ?? null,
     failedChecks: checks.flatMap(({ at, failure }) => (failure === null ? [] : { at, why: failure })),
   };
@@ -72,6 +91,14 @@ function linesOf(report: ReturnType<typeof summaryOf>): (readonly [label: string
         : [['gap', `${dateText(gap.from)} to ${dateText(gap.to)}, because ${gap.why}`] as const]),
       ['covers', `${zonedText(from)} to ${zonedText(until)} (timeline ${number})`] as const,
     ]),
+    ...(report.entriesNotIndexed === 0
+      ? []
+      : [
+          [
+            'index',
+            `${countWithNoun(report.entriesNotIndexed, 'entry', 'entries')} not yet indexed for traces`,
+          ] as const,
+        ]),
     ['verified', verifiedAt === null ? 'not yet' : dateText(verifiedAt)],
     ...report.failedChecks.map(({ at, why }) => ['failed', `${dateText(at)}: ${why}`] as const),
   ];

@@ -44,7 +44,7 @@ export const withChoice = (command: Command, options: ChoiceOptions = {}): Comma
     .option('--before <number>', 'only messages with lower numbers', parseMessageNumber)
     .option('--dead-letters', 'use its dead letters, as the name DLQ.<name> does', false);
 
-function parseCount(typed: string): number {
+export function parseCount(typed: string): number {
   if (/^\s*\d+(e\d+)?\s*$/i.test(typed) && Number.isSafeInteger(Number(typed)) && Number(typed) >= 1)
     return Number(typed);
   throw new InvalidArgumentError('Use a whole number from 1 on.');

@@ -326,7 +326,8 @@ export class DeclaredQueues {
     const { observation } = this.#state.checkpoints;
     for (const [n, { message, annotations, place }] of deadLetters.entries()) {
       if (observation !== null)
-        observation.origin = place === undefined ? null : { how: 'deadLetter', message: message.opId, ...place };
+        observation.origin =
+          place === undefined ? null : { how: 'deadLetter', message: message.opId, ...place };
       const id = { seq: opId.seq, index: opId.index + n };
       this.#add(name, new Message(id, form.mark(message.content, letter)), annotations, form.limits);
     }

@@ -77,6 +77,7 @@ export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export {
   NEVER_EXPIRES,
   NEW_OPERATIONS,
+  opIdCount,
   type Op,
   type OpOutcome,
   type ReplayBatch,
@@ -157,5 +158,16 @@ export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } fr
 export { DeadLetterQueues } from './dead-letter-queues.ts';
 export { appendTrail, timeOfEntry } from './operations/trail-codec.ts';
 export type { Cause, ObservedQueue, QueueObserver } from './observer.ts';
-export { ACTOR_KINDS, DROPPED_BECAUSE, namedActor, NOTE_KINDS, type Actor, type EntryTrail, type HasActor, type NoteKind, type OpNote, type Origin } from './operations/trail-notes.ts';
+export {
+  ACTOR_KINDS,
+  DROPPED_BECAUSE,
+  namedActor,
+  NOTE_KINDS,
+  type Actor,
+  type EntryTrail,
+  type HasActor,
+  type NoteKind,
+  type OpNote,
+  type Origin,
+} from './operations/trail-notes.ts';
 export { Trail } from './operations/trail.ts';

@@ -23,8 +23,10 @@ export interface QueueObserver {
   /** `origin`: a move or a copy has one only if the trail has notes. */
   added?(queue: ObservedQueue, queued: QueuedMessage, origin: Origin | null, cause: Cause): void;
   removed?(queue: ObservedQueue, queued: QueuedMessage, cause: Cause): void;
-  /** The queue is full for this message. `number`: the one that is removed next, to make space; null: it is not added. */
-  overflowed?(queue: ObservedQueue, message: Message, number: number | null, cause: Cause): void;
+  /** The queue is full, and does not take this message. */
+  missed?(queue: ObservedQueue, message: Message, origin: Origin | null, cause: Cause): void;
+  /** The next `removed` makes space in a full queue. */
+  pushingOut?(): void;
   /** The queue is about to be purged or deleted, and is not empty. No `removed` follows. */
   cleared?(queue: ObservedQueue, messages: Iterable<QueuedMessage>, cause: Cause): void;
 }
@@ -51,7 +53,12 @@ export class Observation {
   }
 
   /** `position`: that of the operation in its entry. */
-  apply(op: Op, opId: OpId, position: number, applier: Readonly<{ apply(op: Op, opId: OpId): OpOutcome }>): OpOutcome {
+  apply(
+    op: Op,
+    opId: OpId,
+    position: number,
+    applier: Readonly<{ apply(op: Op, opId: OpId): OpOutcome }>,
+  ): OpOutcome {
     const note = this.#trail?.ops[position];
     const cause = (this.#cause = { op, opId, at: this.#trail?.at ?? null, actor: note?.actor ?? null });
     this.origin = note?.origin ?? null;
@@ -70,8 +77,10 @@ export class Observation {
     if (this.#cause !== null && queue !== this.#cleared) this.#observer.removed?.(queue, queued, this.#cause);
   }
 
-  overflowed(queue: ObservedQueue, message: Message, number: number | null): void {
-    if (this.#cause !== null) this.#observer.overflowed?.(queue, message, number, this.#cause);
+  overflowed(queue: ObservedQueue, message: Message, isAdded: boolean): void {
+    if (this.#cause === null) return;
+    if (isAdded) this.#observer.pushingOut?.();
+    else this.#observer.missed?.(queue, message, this.origin, this.#cause);
   }
 
   cleared(queue: ObservedQueue, messages: Iterable<QueuedMessage>): void {

@@ -94,7 +94,13 @@ export class OverflowForecast {
 
   #dropOp(owner: Subscriber, message: Message, numbers: readonly number[]): DropOp {
     const size = numbers.length;
-    this.#state.registry.dispatch.context.trail?.noteAll('dropped', owner.opId, numbers, null, DROPPED_BECAUSE.full);
+    this.#state.registry.dispatch.context.trail?.noteAll(
+      'dropped',
+      owner.opId,
+      numbers,
+      null,
+      DROPPED_BECAUSE.full,
+    );
     if (owner instanceof Queue) {
       const op = { type: 'settleShared', group: owner.opId ?? NO_OP_ID, numbers } as const;
       return { op, size, committed: () => owner.countDropped(message, size) };

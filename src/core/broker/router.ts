@@ -460,7 +460,7 @@ export class Router {
       queue.remove(number),
     );
     this.countDropped(session, message, dropped);
-    if (!hasSpace) queue.onOverflow?.(message, null);
+    if (!hasSpace) queue.onOverflow?.(message, false);
     return hasSpace;
   }
 }

@@ -66,7 +66,11 @@ export type WindowSettings = Readonly<{
 }>;
 
 /** `delivery`: has a number if it is from the session's own queue. `isDup`: the message was or may have been sent before. Source: MQTT-3.3.1-1. */
-export type OutboundPublish = Readonly<{ delivery: Delivery | QueuedMessage; packetId: number; isDup: boolean }>;
+export type OutboundPublish = Readonly<{
+  delivery: Delivery | QueuedMessage;
+  packetId: number;
+  isDup: boolean;
+}>;
 
 /** The next message has QoS 2 and can be sent once this is committed. */
 export type Unassigned = Readonly<{ assignThrough: number }>;

@@ -47,13 +47,17 @@ export const readArchivedSegment = (path: string, onEntries: OnEntries): Promise
 
 /**
  * Reads the entries up to the first one that is missing or damaged, and returns the position there; null if the header is
- * damaged. The file may still grow. `onBytes` gets whole entries, which are valid until it has fulfilled.
+ * damaged. The file may still grow. `onBytes` gets whole entries, which are valid until it has fulfilled, and their offset.
+ * `from`: where an earlier reading has ended.
  */
 export const readSegmentStart = (
   path: string,
-  onBytes: (bytes: Buffer) => Promise<void>,
+  onBytes: (bytes: Buffer, at: number) => Promise<void>,
+  from?: Readonly<{ at: number; position: JournalPosition }>,
 ): Promise<JournalPosition | null> =>
   withReader(path, async (reader) => {
+    if (from !== undefined)
+      return (await reader.entries(from.at, from.position, () => undefined, onBytes)).position;
     const reading = await reader.header();
     if (reading.kind !== 'header') return null;
     return (await reader.entries(reading.size, reading.header.start, () => undefined, onBytes)).position;

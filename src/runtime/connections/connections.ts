@@ -382,7 +382,14 @@ export class Connections {
     const registries = Array.from(this.#protocols.values(), ({ context }) => context.clients);
     endSessions(
       clientIds,
-      { broker, operator, registries, pairClock: this.#pairClock, propose: this.#pending.propose, isCurrent: this.#isCurrent },
+      {
+        broker,
+        operator,
+        registries,
+        pairClock: this.#pairClock,
+        propose: this.#pending.propose,
+        isCurrent: this.#isCurrent,
+      },
       done,
     );
   }

@@ -34,7 +34,10 @@ export class TrailKeeper implements BrokerPlugin {
     const { broker, clock } = this.#context;
     const settings = this.#isActive ? this.#settings() : null;
     if (settings === null) return void (broker.trail = null);
-    broker.trail ??= new Trail({ wall: () => clock.wall(), onWaiting: (isUrgent) => this.#schedule(isUrgent) });
+    broker.trail ??= new Trail({
+      wall: () => clock.wall(),
+      onWaiting: (isUrgent) => this.#schedule(isUrgent),
+    });
     broker.trail.excluded = settings.excluded;
   }
 
@@ -66,6 +69,7 @@ export class TrailKeeper implements BrokerPlugin {
 
   #flush(): void {
     const { broker, propose, isDraining } = this.#context;
-    if ((broker.trail?.waiting ?? 'nothing') !== 'nothing' && !isDraining()) propose({ type: 'barrier' }, null);
+    if ((broker.trail?.waiting ?? 'nothing') !== 'nothing' && !isDraining())
+      propose({ type: 'barrier' }, null);
   }
 }

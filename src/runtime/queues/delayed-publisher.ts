@@ -127,6 +127,7 @@ export class DelayedPublisher implements BrokerPlugin {
       waiting: { messages: 0, bytes: 0 },
       consumer: broker.consumers.ofQueue(DELAYED_QUEUE.name, null, {
         clientId: DELAYED_QUEUE.name,
+        identity: SERVER,
         mode: 'acknowledge',
         credit: () => this.#credit,
         fits: () => true,

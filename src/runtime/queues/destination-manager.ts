@@ -272,12 +272,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     return new BrokerTransaction(this.#context, this.#duplicates, terms, this.sends.restoreEvicted);
   }
 
-  resolve(
-    branch: PendingBranch,
-    terms: Resolution,
-    done: (isFirst: boolean) => void,
-    by?: Decider,
-  ): void {
+  resolve(branch: PendingBranch, terms: Resolution, done: (isFirst: boolean) => void, by?: Decider): void {
     this.#branches.resolve(branch, terms, done, by);
   }
 

@@ -30,7 +30,14 @@ export function dropMessages(
   if (owner.declared !== null) broker.drops.count(owner.declared.name, reason, numbers.length);
   else broker.clientDrops.count('full', numbers.length, owner.kind === 'session' ? owner.name : null);
   if (reason === 'expired') broker.trail?.noteAll('expired', owner.opId, numbers, null);
-  else broker.trail?.noteAll('dropped', owner.opId, numbers, null, DROPPED_BECAUSE[reason === 'disk' || reason === 'age' ? reason : 'full']);
+  else
+    broker.trail?.noteAll(
+      'dropped',
+      owner.opId,
+      numbers,
+      null,
+      DROPPED_BECAUSE[reason === 'disk' || reason === 'age' ? reason : 'full'],
+    );
   removeMessages(propose, owner, numbers, done);
 }
 

@@ -182,7 +182,9 @@ export class OverflowGate {
     this.heldBytes -= HELD_BYTES + held.ops.length;
     this.#turns.count(RELEASE_STEPS + held.ops.length / STEP_BYTES);
     if (held.decide === null)
-      held.notes?.forEach((note, n) => this.#deps.broker.trail?.attribute(required(ops[n], 'an operation'), note));
+      held.notes?.forEach((note, n) =>
+        this.#deps.broker.trail?.attribute(required(ops[n], 'an operation'), note),
+      );
     this.#pass(ops, held.done);
   }
 }

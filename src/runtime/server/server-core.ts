@@ -117,7 +117,7 @@ export type ServerSettings = Readonly<{
   /** Absent: it has none. */
   hasArchive?: () => boolean;
   /** Returns null unless an archive wants notes. Call `trail.update` after a change. */
-  trail?: () => TrailSettings | null;
+  trail?: (() => TrailSettings | null) | undefined;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;

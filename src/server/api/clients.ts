@@ -462,7 +462,11 @@ async function* unusedSessions(
 const isUnused = ({ connections }: Server, { detachedAt }: ListedClient, ms: number): boolean =>
   ms === 0 || (detachedAt !== null && connections.now() - detachedAt >= ms);
 
-async function endAndCommit(server: Server, clients: readonly ListedClient[], operator: string): Promise<boolean> {
+async function endAndCommit(
+  server: Server,
+  clients: readonly ListedClient[],
+  operator: string,
+): Promise<boolean> {
   const clientIds = clients.filter(({ amqp }) => amqp === undefined).map(({ clientId }) => clientId);
   const work = [new Promise<void>((done) => server.connections.endSessions(clientIds, done, operator))];
   for (const { amqp } of clients)

@@ -261,7 +261,9 @@ async function purge(server: ServerContext, body: Purge, tally: MessageTally): P
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {
     const found = server.broker.queues.get(name);
-    return found === null ? [] : [...tally.addQueues([name]), ...tally.attributed([{ type: 'purgeQueue', queue: found.opId }])];
+    return found === null
+      ? []
+      : [...tally.addQueues([name]), ...tally.attributed([{ type: 'purgeQueue', queue: found.opId }])];
   });
   if (outcome === 'unconfirmed') return unconfirmedResult();
   const { messages } = tally;

@@ -34,6 +34,7 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
       'forwards.*.fetch.from',
       'forwards.*.fetch.queue',
     ],
+    'archives.*.trailExcludes',
     ...['repositories.*.ignore', 'repositories.*.swap', 'repositories.*.swapIn', 'swaps.*.*'],
   ],
   'A server does not start, or does not join, with a wrong one.': [

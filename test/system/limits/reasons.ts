@@ -64,6 +64,7 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'It limits a file that operators write, which is checked before use and is not in the store.': [
     ...['enterprise.backupUrls', 'listeners.more', 'web.proxies', 'addresses', 'swaps', 'archives'],
+    'archives.*.trailExcludes',
     ...['access.certificateUsers', 'access.certificateUsers.*.subjects', 'access.jmsxUserIdTrusted'],
     'amqp.xaRecoveryUsers',
     ...['ldap.servers', 'ldap.domains', 'ldap.queues', 'ldap.queues.*.read', 'ldap.queues.*.manage'],

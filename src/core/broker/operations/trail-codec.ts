@@ -94,6 +94,11 @@ export function readTrail(last: Op | undefined): EntryTrail | null {
     else if (tag === TAGS.queue) queue = readOpId();
     else if (tag === TAGS.why) why = reader.text();
     else if (tag !== TAGS.end) return { ...trail, lost: trail.lost + 1 };
-    else return { ...trail, lost: trail.lost + reader.varint(), excluded: readList(reader, () => reader.text()) };
+    else
+      return {
+        ...trail,
+        lost: trail.lost + reader.varint(),
+        excluded: readList(reader, () => reader.text()),
+      };
   }
 }

@@ -54,12 +54,22 @@ export class Trail {
     const [run, current, records] = [this.#run, this.#current, this.#records];
     const at = Math.floor(this.#deps.wall());
     const isSame = at === current.at && queue === current.queue && why === current.why;
-    if (isSame && run.count > 0 && number === run.first + run.count && kind === run.kind && actor === run.actor)
+    if (
+      isSame &&
+      run.count > 0 &&
+      number === run.first + run.count &&
+      kind === run.kind &&
+      actor === run.actor
+    )
       return void (run.count += 1);
     if (records.length >= TRAIL_BYTES.max) return void (this.#lost += 1);
     this.#endRun();
     if (at !== current.at) records.u8(TAGS.time).varint((current.at = at));
-    if (queue !== current.queue) records.u8(TAGS.queue).varint((current.queue = queue).seq).varint(queue.index);
+    if (queue !== current.queue)
+      records
+        .u8(TAGS.queue)
+        .varint((current.queue = queue).seq)
+        .varint(queue.index);
     if (why !== current.why) records.u8(TAGS.why).text(shortened((current.why = why)));
     run.kind = kind;
     run.first = number;
@@ -70,7 +80,13 @@ export class Trail {
   }
 
   /** Does nothing if the queue is not durable. */
-  noteAll(kind: NoteKind, queue: OpId | null, numbers: readonly number[], actor: Actor | null, why = ''): void {
+  noteAll(
+    kind: NoteKind,
+    queue: OpId | null,
+    numbers: readonly number[],
+    actor: Actor | null,
+    why = '',
+  ): void {
     if (queue !== null) for (const number of numbers) this.note(kind, queue, number, actor, why);
   }
 
@@ -92,7 +108,8 @@ export class Trail {
     if (note?.origin !== undefined) {
       const [{ how, message, queue, number }, by] = [note.origin, this.#numberOf(actor)];
       this.#records.u8(TAGS.origin).varint(position).varint(by).u8(ORIGIN_KINDS.indexOf(how));
-      for (const field of [message.seq, message.index, queue.seq, queue.index, number]) this.#records.varint(field);
+      for (const field of [message.seq, message.index, queue.seq, queue.index, number])
+        this.#records.varint(field);
     } else if (actor === run.actor && position === run.first + run.count) run.count += 1;
     else if (actor !== null) {
       this.#endOps();
@@ -148,6 +165,7 @@ export class Trail {
 
 function senderOf(op: Op, proposer: HasActor | undefined): Actor | null {
   const { type } = op;
-  if (type === 'submit' || type === 'transact' || type === 'xaPrepare') return op.sender.client?.actor ?? null;
+  if (type === 'submit' || type === 'transact' || type === 'xaPrepare')
+    return op.sender.client?.actor ?? null;
   return type === 'publish' || type === 'receive' ? (proposer?.actor ?? null) : null;
 }

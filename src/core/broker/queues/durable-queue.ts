@@ -205,8 +205,8 @@ export class DurableQueue implements MessageQueue {
     return paged;
   }
 
-  onOverflow(message: Message, number: number | null): void {
-    this.#checkpoints.observation?.overflowed(this, message, number);
+  onOverflow(message: Message, isAdded: boolean): void {
+    this.#checkpoints.observation?.overflowed(this, message, isAdded);
   }
 
   end(): void {

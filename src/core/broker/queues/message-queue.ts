@@ -29,8 +29,8 @@ export interface MessageQueue {
   mayDeliver(queued: QueuedMessage): boolean;
   /** Called when `bytes` has decided that the queue is full. */
   onFull?(): void;
-  /** See `QueueObserver.overflowed`. */
-  onOverflow?(message: Message, number: number | null): void;
+  /** For a `QueueObserver`. Called if it is full for this message. `isAdded`: another one is about to be removed for it. */
+  onOverflow?(message: Message, isAdded: boolean): void;
   add(message: Message, flags: DeliveryFlags): QueuedMessage;
   /** Skips the next `count` numbers and returns the first of them. */
   skip(count: number): number;

@@ -48,7 +48,7 @@ export function makeSpace(
     if (oldest === null && next > from) break;
     dropped += 1;
     if (oldest === null) return { hasSpace: false, dropped };
-    queue.onOverflow?.(message, oldest.number);
+    queue.onOverflow?.(message, true);
     discard(oldest.number);
   }
   return dropped === 0 ? HAS_SPACE : { hasSpace: true, dropped };

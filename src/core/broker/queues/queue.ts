@@ -310,7 +310,7 @@ export class Queue implements Backlog, DispatchedQueue {
     if (limits === 'overfill' && bounds.whenFull === 'refuse') return record.add(message, qos, annotations);
     // A message with QoS 0 has no publisher that could be told of a refusal.
     if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(queue, bounds, message)) {
-      queue.onOverflow(message, null);
+      queue.onOverflow(message, false);
       return this.countDropped(message, 1);
     }
     const locks = source.locked > 0 && declared?.terms?.keepsPrepared === true ? source : undefined;
@@ -320,7 +320,7 @@ export class Queue implements Backlog, DispatchedQueue {
     );
     if (dropped > 0) this.countDropped(message, dropped);
     if (hasSpace) record.add(message, qos, annotations);
-    else queue.onOverflow(message, null);
+    else queue.onOverflow(message, false);
   }
 
   /** Drops the local messages, and has their readers disconnected. Does nothing if they will be stored. */

@@ -12,7 +12,14 @@ import type { DropCounter } from './drops.ts';
 import { DurableQueue } from './durable-queue.ts';
 import { FailureReports, hasFailedTooOften } from './failure-reports.ts';
 import { backoffMs, suspectedPoisonMessage } from './redelivery.ts';
-import { NO_NUMBER, type Fault, type LostConsumer, type RejectionKind, type RequeuedDelivery, type UnackedDelivery } from './unacked-deliveries.ts';
+import {
+  NO_NUMBER,
+  type Fault,
+  type LostConsumer,
+  type RejectionKind,
+  type RequeuedDelivery,
+  type UnackedDelivery,
+} from './unacked-deliveries.ts';
 
 /** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
 const LOCAL_FAILURES_MAX = 20;
@@ -110,7 +117,11 @@ export class Settlements {
   }
 
   /** See `DeliveryOwner.settle`. */
-  settle(unacked: UnackedDelivery, outcome: 'acknowledged' | 'rejected' = 'acknowledged', why?: string): void {
+  settle(
+    unacked: UnackedDelivery,
+    outcome: 'acknowledged' | 'rejected' = 'acknowledged',
+    why?: string,
+  ): void {
     if (!unacked.isHeld) return;
     unacked.advance('leaving');
     unacked.counters?.onAcknowledged();
@@ -182,7 +193,8 @@ export class Settlements {
   #requeueStored(deliveries: readonly RequeuedDelivery[], isLost: boolean, which: LostConsumer): void {
     if (this.#context.trail !== null)
       for (const { unacked } of deliveries)
-        if (unacked.wasSent) this.note('released', unacked, isLost ? 'its connection was lost' : 'its consumer has ended');
+        if (unacked.wasSent)
+          this.note('released', unacked, isLost ? 'its connection was lost' : 'its consumer has ended');
     const failed = isLost ? suspectedPoisonMessage(deliveries, this.#group.stored ?? undefined) : [];
     const last = failed.filter(
       (unacked) =>

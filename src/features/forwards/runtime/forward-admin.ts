@@ -108,7 +108,10 @@ export class ForwardAdmin {
     const ends = queues.map((queue): Op => ({ type: 'endQueue', name: queue }));
     // They are proposed in this turn, so that they come before the queues of a new forward with this name.
     await new Promise<void>((resolve) =>
-      context.proposeExclusive(() => [...(tally?.addQueues(queues) ?? []), ...(tally?.attributed(ends) ?? ends)], resolve),
+      context.proposeExclusive(
+        () => [...(tally?.addQueues(queues) ?? []), ...(tally?.attributed(ends) ?? ends)],
+        resolve,
+      ),
     );
     for (const queue of queues) this.#drops.forget(queue);
     this.#forwards.metadataOf(name).delete();

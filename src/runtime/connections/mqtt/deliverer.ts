@@ -3,7 +3,15 @@
  * acknowledgements that arrive together become one proposal. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3,
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
-import { DROPPED_BECAUSE, type ClientDropReason, type Delivery, type NoteKind, type TransientDelivery, type Qos, type Session } from '../../../core/broker/index.ts';
+import {
+  DROPPED_BECAUSE,
+  type ClientDropReason,
+  type Delivery,
+  type NoteKind,
+  type TransientDelivery,
+  type Qos,
+  type Session,
+} from '../../../core/broker/index.ts';
 import type {
   DeliveryEncoder,
   NegotiatedSettings,
@@ -233,7 +241,8 @@ export class Deliverer {
     const { trail } = this.#deps.context.broker;
     if (trail === null) return;
     const { opId, clientId } = this.session;
-    if (opId !== null && !trail.excludes(clientId)) trail.note(kind, opId, number, this.#deps.connection.actor, why);
+    if (opId !== null && !trail.excludes(clientId))
+      trail.note(kind, opId, number, this.#deps.connection.actor, why);
   }
 
   /** A wildcard also matches temporary destinations. Routing is part of the journal's format, so their messages end here. */

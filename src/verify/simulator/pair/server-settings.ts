@@ -61,6 +61,7 @@ export type SimServerRequest = Readonly<{
   /** By default, all clients are anonymous. */
   access?: ServerSettings['access'] | undefined;
   virtualTopicOf?: ServerSettings['virtualTopicOf'];
+  trail?: ServerSettings['trail'];
 }>;
 
 /**
@@ -80,6 +81,7 @@ export const simSettings = (
     newPair,
     access,
     virtualTopicOf,
+    trail,
     leavesSlowDisk,
     capacity,
     deliveryBytesMax,
@@ -89,6 +91,7 @@ export const simSettings = (
 ): ServerSettings => ({
   ...{ me, timing, mqtt, amqp, queues, plugins, virtualTopicOf, leavesSlowDisk, capacity, deliveryBytesMax },
   ...program,
+  trail,
   /** Generated when the store is open. */
   get incarnation() {
     return incarnation(random.id());

@@ -58,6 +58,7 @@ export type SimPairOptions = Readonly<{
   access: SimMachineDeps['request']['access'];
   queues: readonly DeclaredQueue[];
   virtualTopicOf: SimMachineDeps['request']['virtualTopicOf'];
+  trail: SimMachineDeps['request']['trail'];
   forwards: Forwards;
   forwarding: SimMachineDeps['forwarding'];
   /** Sizes in bytes, as in the journal options with the same names. */
@@ -132,6 +133,7 @@ export class SimPair {
           hasAmqp: amqp !== null,
           access,
           virtualTopicOf: options.virtualTopicOf,
+          trail: options.trail,
           leavesSlowDisk,
           capacity: options.capacities?.[me],
           deliveryBytesMax: options.deliveryBytesMax,

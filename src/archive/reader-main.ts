@@ -1,0 +1,42 @@
+/** A reader: the process that does one job with a restored state, so that neither its memory nor a bug can stop the archive. */
+import { existsSync } from 'node:fs';
+import { constants, setPriority } from 'node:os';
+import { errorText, unreachable } from '../base/index.ts';
+import { readTimeline, timelinePath } from './directory.ts';
+import type { ReaderJob } from './reader.ts';
+import { indexMissing, indexNew } from './trace/build-index.ts';
+import { verifyBase } from './verify.ts';
+
+process.on('disconnect', () => process.exit(1));
+// A terminal or systemd sends these to all processes. The archive ends its readers itself, after its last entry.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
+setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+
+let isFinishing = false;
+process.on('message', () => (isFinishing = true));
+
+async function run([directory = '', scratch = '', json = '']: readonly string[]): Promise<void> {
+  const job = JSON.parse(json) as ReaderJob; // From `runReader`.
+  const timeline = await readTimeline(directory, job.timeline);
+  const request = { directory, scratch, timeline };
+  switch (job.kind) {
+    case 'verify': {
+      const base = timeline.bases.find(({ path }) => path === job.base);
+      if (base === undefined) throw new Error(`${job.base} is missing`);
+      return verifyBase(scratch, timeline, base);
+    }
+    case 'indexMissing':
+      return indexMissing(request, job.missing);
+    case 'indexNew':
+      return indexNew(
+        request,
+        job.after,
+        () => isFinishing || existsSync(timelinePath(directory, job.timeline + 1)),
+      );
+    default:
+      return unreachable(job);
+  }
+}
+
+const failure = await run(process.argv.slice(2)).then(() => null, errorText);
+process.send?.({ failure }, () => process.exit(0));
