@@ -4,6 +4,7 @@
  * tests, and no check depends on them.
  */
 import { writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { parseArgs, type ParseArgsConfig } from 'node:util';
 import type { Bench } from './bench.ts';
 import { build, buildsFor } from './build.ts';
@@ -11,6 +12,7 @@ import { PEERS } from './peers.ts';
 import { BENCHES, COMMON_OPTIONS } from './registry.ts';
 import { machine, machineLine, Report } from './report.ts';
 import { Session } from './session.ts';
+import { inTurns } from './turns.ts';
 
 /** Only the first run checks whether the benchmark works. */
 const QUICK_RUNS = 1;
@@ -57,47 +59,52 @@ async function runBench(chosen: Bench): Promise<void> {
   const builds = await buildsFor(commits);
   const report = new Report(chosen.columns);
   const on = machine();
-  const session = new Session(
-    {
-      // Builds take turns: each has one run before the next round starts.
-      runs: commits.length > 0 ? 1 : runs,
-      isQuick,
-      isAll: values['all'] === true,
-      only: many('only'),
-      against: brokers,
-      sets: given('set'),
-      options: Object.fromEntries(
-        Object.entries(chosen.options ?? {}).map(([key, option]) => [key, text(key) ?? option.default]),
-      ),
-    },
-    report,
-    text('directory'),
-  );
+  const options = {
+    runs,
+    isQuick,
+    isAll: values['all'] === true,
+    only: many('only'),
+    against: brokers,
+    sets: given('set'),
+    options: Object.fromEntries(
+      Object.entries(chosen.options ?? {}).map(([key, option]) => [key, text(key) ?? option.default]),
+    ),
+  };
+  const where = text('directory') ?? tmpdir();
+  const sessions = builds.map((each) => ({ ...each, session: new Session(options, report, where) }));
+  const close = (): Promise<unknown> => Promise.all(sessions.map(({ session }) => session.close()));
   const stopped = (code: number) => (): void =>
-    void session.close().finally(() => {
+    void close().finally(() => {
       print(chosen, report, on, runs);
       process.exit(code);
     });
   process.once('SIGINT', stopped(130));
   process.once('SIGTERM', stopped(143));
-  try {
-    for (let turn = 1; turn <= (commits.length > 0 ? runs : 1); turn += 1)
-      for (const { name, program } of builds) {
-        if (session.isClosing) break;
-        session.program = program;
+  await inTurns(
+    sessions.map(({ name, program, session }) => ({
+      resumed: () => {
         report.build = name;
-        await chosen.run(session);
-        await session.clear();
-      }
-  } catch (failure) {
-    // Operations fail when their server is stopped, which is expected here.
-    if (session.isClosing) return await session.close();
-    process.exitCode = 1;
-    console.error(failure);
-  }
-  await session.close();
-  if (session.wanted === 0 && session.options.only.length > 0) {
-    console.error(`${chosen.name} has no point with this name: ${session.options.only.join(', ')}`);
+        process.env.TMPDIR = session.directory;
+      },
+      run: async (passTurn) => {
+        Object.assign(session, { program, passTurn });
+        try {
+          await chosen.run(session);
+          await session.clear();
+        } catch (failure) {
+          // Operations fail when their server is stopped, which is expected here.
+          if (session.isClosing) return;
+          process.exitCode = 1;
+          console.error(failure);
+        }
+      },
+    })),
+  );
+  const isStopped = sessions.some(({ session }) => session.isClosing);
+  await close();
+  if (isStopped) return;
+  if (options.only.length > 0 && sessions.every(({ session }) => session.wanted === 0)) {
+    console.error(`${chosen.name} has no point with this name: ${options.only.join(', ')}`);
     process.exitCode = 1;
   }
   print(chosen, report, on, runs);

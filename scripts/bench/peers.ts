@@ -26,7 +26,7 @@ export type Peer = Subject & Readonly<{ run: (action: 'kill' | 'start') => Promi
  * from the one that is measured. A broker that fails gets a note.
  */
 export async function withEachPeer(session: Session, measure: (peer: Peer) => Promise<void>): Promise<void> {
-  // They are measured once in a round, not again with each earlier build.
+  // They are measured once, not again with each earlier build.
   for (const name of session.program === null ? session.options.against : []) {
     if (session.isClosing) return;
     await session.clear();

@@ -44,7 +44,7 @@ export const COMMON_OPTIONS: Readonly<Record<string, string>> = {
   all: 'all points, if a benchmark measures only some by default',
   quick: 'one short run of each point, to check that it works; its figures mean nothing',
   'against COMMIT[,COMMIT…]':
-    'also measure the servers of earlier commits, back to the last release; each run starts with this checkout, and the others follow',
+    'also measure the servers of earlier commits, back to the last release; their servers run side by side, and take turns with each run of a point',
   'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
   'set KEY=VALUE': 'option of the servers; can be repeated',
   'json FILE': 'also write all figures as JSON',

@@ -33,6 +33,8 @@ export class Session {
   program: string | null = null;
   /** More environment variables for every broker. */
   environment: NodeJS.ProcessEnv = {};
+  /** Lets the other builds have their turn. It is called before each run. */
+  passTurn = (): Promise<void> => Promise.resolve();
   #wanted = 0;
   readonly #closers: (() => Promise<void> | void)[] = [];
   #closing: Promise<void> | null = null;
@@ -84,6 +86,7 @@ export class Session {
     for (let run = 1; run <= runs; run += 1)
       for (const { name, measure } of points) {
         if (this.#closing !== null || failed.has(name) || !this.isWanted(name)) continue;
+        await this.passTurn();
         this.progress(`${name}, run ${run} of ${runs}`);
         try {
           this.report.add(name, await measure());
@@ -101,6 +104,7 @@ export class Session {
   async warmedUp(points: readonly Point[], cold: readonly Point[] = []): Promise<void> {
     for (const { name, measure } of points) {
       if (this.options.isQuick || this.isClosing || !this.isWanted(name)) continue;
+      await this.passTurn();
       this.progress(`warming up ${name}`);
       // A point that fails is noted when it is measured.
       await measure().catch(() => undefined);
@@ -128,7 +132,7 @@ export class Session {
     return this.#closing !== null;
   }
 
-  /** Stops everything that was started, so that the machine is idle for the next build. */
+  /** Stops everything that was started. */
   async clear(): Promise<void> {
     for (let close = this.#closers.pop(); close !== undefined; close = this.#closers.pop())
       await Promise.resolve(close()).catch((failure: unknown) => console.error(failure));

@@ -63,6 +63,7 @@ async function measure(session: Session, { name, lock, sets, floating }: SetUp):
   ];
   const connected = new ConnectedClients(site, devices);
   for (let run = 1; run <= session.options.runs && !session.isClosing; run += 1) {
+    await session.passTurn();
     session.progress(`${name}, run ${run} of ${session.options.runs}`);
     if (run > 1) await site.restore();
     const { newConnection, clients } = await connected.throughPowerCut(Math.random() * PHASE_MS);

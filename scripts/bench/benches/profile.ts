@@ -50,6 +50,7 @@ export const profile: Bench = {
       const wanted = ROLES.filter((role) => session.isWanted(`${role}: ${shape.name}`));
       if (wanted.length === 0) continue;
       for (let run = 1; run <= session.options.runs; run += 1) {
+        await session.passTurn();
         session.progress(`${shape.name}, run ${run} of ${session.options.runs}`);
         const found = await measured(session, shape);
         for (const role of wanted) session.report.add(`${role}: ${shape.name}`, found[role]);

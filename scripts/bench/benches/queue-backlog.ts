@@ -32,8 +32,10 @@ export const queueBacklog: Bench = {
     memory: { default: '1024', text: 'memory limit of each server, in MiB' },
   },
   async run(session) {
-    for (let run = 1; run <= session.options.runs; run += 1)
+    for (let run = 1; run <= session.options.runs; run += 1) {
+      await session.passTurn();
       await measure(session).finally(() => session.clear());
+    }
   },
 };
 

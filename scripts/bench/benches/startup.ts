@@ -34,6 +34,7 @@ export const startup: Bench = {
         for (const { isKilled, isAmqp } of VARIANTS) {
           const title = `${messages} queued${isAmqp ? ' over AMQP' : ''}`;
           if (!session.isWanted(`${title}: ${isKilled ? 'killed' : 'stopped'}`)) continue;
+          await session.passTurn();
           session.progress(`${title}, run ${run} of ${session.options.runs}`);
           const asked = { messages, size: 256, isKilled, isAmqp, isDrained: false };
           await BacklogPhases.run(session, asked, (phase, { figures }) => {
