@@ -9,5 +9,5 @@ export const damageOf = (status: ServerStatus | null): string | undefined =>
 /** Returns true if this server is active. */
 export const isServing = (status: ServerStatus): boolean => serves(status.state);
 
-export const acceptsClients = ({ state, openingMs }: ReportedStatus): boolean =>
-  serves(state) && openingMs === undefined;
+export const acceptsClients = ({ state, openingMs, quarantine }: ReportedStatus): boolean =>
+  serves(state) && openingMs === undefined && quarantine?.allows !== 'nothing';

@@ -1,5 +1,6 @@
 /** Writes the state at a target as an ordinary backup. */
 import { dirname } from 'node:path';
+import { FORMATS } from '../core/pair/index.ts';
 import { writeWithIncrementalSync } from '../io/system/index.ts';
 import { backupOf, checkBackup, type BackupHead } from '../rescue/index.ts';
 import { withRestoredState, type Progress } from './restored-state.ts';
@@ -22,7 +23,8 @@ export async function writeBackupAt(
       ...state.head,
       at: Math.max(at ?? 0, state.at ?? 0) || base.at,
       program,
-      uses: state.formats,
+      // An earlier release would restore it without a quarantine.
+      uses: FORMATS,
       origin: { ...position, epochs: [...position.epochs] },
     };
     const snapshot = store.snapshot(CHUNK_BYTES);

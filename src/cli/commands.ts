@@ -85,6 +85,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
   'Backups, audits and emergencies:': {
     backup: async () => (await import('./rescue/backup.ts')).addBackupCommand,
     restore: async () => (await import('./rescue/restore.ts')).addRestoreCommand,
+    quarantine: async () => (await import('./rescue/quarantine.ts')).addQuarantineCommand,
     archive: async () => (await import('./archive/archive.ts')).addArchiveCommand,
     rebuild: async () => (await import('./rescue/rebuild.ts')).addRebuildCommand,
     drill: async () => (await import('./drill/drill.ts')).addDrillCommand,

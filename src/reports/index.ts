@@ -33,7 +33,13 @@ export {
 } from './memory.ts';
 export { messageFacts, messagePreview, payloadCutText } from './message-facts.ts';
 export { messageSchema, type MessageView, type JmsView } from './messages.ts';
-export { type SyncReport, type ReplicationReport, type ReportedStatus } from './pair.ts';
+export {
+  quarantineSchema,
+  type QuarantineReport,
+  type SyncReport,
+  type ReplicationReport,
+  type ReportedStatus,
+} from './pair.ts';
 export {
   type Problem,
   openProblemsSchema,

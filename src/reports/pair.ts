@@ -11,6 +11,14 @@ const branded = <Name extends string>() => z.number() as z.ZodType as z.ZodType<
 const stamp = z.object({ epoch: branded<'Epoch'>(), seq: branded<'Seq'>() });
 const unmetNeed = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
 
+export const quarantineSchema = z.object({
+  allows: z
+    .enum(['nothing', 'clients'])
+    .describe('`clients`: for a rehearsal. Forwards, services, triggers and floating addresses still wait.'),
+  backupAt: timestamp.describe('The time of the backup that was restored.'),
+});
+export type QuarantineReport = Report<typeof quarantineSchema>;
+
 const syncSchema = z.object({
   percent: z.number(),
   megabytesPerSecond: z.number(),
@@ -83,6 +91,9 @@ export const pairStatusSchema = z.object({
     .describe(
       'The time of the backup from which this store was restored, until the server is active or follows the other one.',
     ),
+  quarantine: quarantineSchema
+    .optional()
+    .describe('The pair was restored, and no operator has ended its quarantine.'),
   isReplaced: z
     .boolean()
     .optional()

@@ -1,13 +1,13 @@
 /**
- * A note beside the stores that the current one comes from a backup and has not been active since. Only the advice
- * for operators uses it, so a missing or damaged note counts as none.
+ * A note beside the stores that the current one comes from a backup. The server starts a quarantine because of it, and
+ * advises operators.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rm, writeDurably } from '../io/side-process/index.ts';
 
-/** `backupAt`: the time of the backup. `seq`: its last entry. */
-export type RestoreNote = Readonly<{ storeId: string; backupAt: number; seq: number }>;
+/** `backupAt`: the time of the backup. `seq`: its last entry. `isOver`: a server has been active since. */
+export type RestoreNote = Readonly<{ storeId: string; backupAt: number; seq: number; isOver?: boolean }>;
 
 const pathIn = (root: string): string => join(root, 'restored.json');
 
@@ -18,13 +18,13 @@ export const writeRestoreNote = (root: string, note: RestoreNote): Promise<void>
 export function readRestoreNote(root: string): RestoreNote | null {
   try {
     // Checked by hand, because `lockstep status` reads it, and loading zod would slow that down.
-    const { storeId, backupAt, seq } = JSON.parse(readFileSync(pathIn(root), 'utf8')) as Record<
+    const { storeId, backupAt, seq, isOver } = JSON.parse(readFileSync(pathIn(root), 'utf8')) as Record<
       string,
       unknown
     >;
     const current = readFileSync(join(root, 'current'), 'utf8').trim();
     const isValid = storeId === current && typeof backupAt === 'number' && typeof seq === 'number';
-    return isValid ? { storeId: current, backupAt, seq } : null;
+    return isValid ? { storeId: current, backupAt, seq, isOver: isOver === true } : null;
   } catch {
     return null;
   }

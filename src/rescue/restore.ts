@@ -54,7 +54,8 @@ export async function restoreBackup({
       throw new RescueError('LS_RESTORE_THERE', rescueErrors.LS_RESTORE_THERE(path, entries));
     const next = await root.begin(head.origin, head.pairId);
     try {
-      if (!covers(next.uses, head.uses)) await next.saveUses(head.uses);
+      // An earlier release would ignore the quarantine.
+      await next.saveUses(FORMATS);
       await readBackup(file, (chunk) => next.state.install(chunk));
       await next.state.finishInstall(head.origin.last.seq);
       await next.saveIdentity({ ...next.identity, isComplete: true, recordSeen: null });

@@ -154,6 +154,7 @@ type OwnSettings = Pick<
   | 'holdsUpgrade'
   | 'hasArchive'
   | 'trail'
+  | 'restored'
 >;
 
 /** Returns the most data that can be accepted and not stored yet. */

@@ -1,8 +1,10 @@
 /** Tells the operator where clients and browsers connect, each time this server starts to accept clients. */
 import { hostname } from 'node:os';
+import { quarantineText } from '../core/verdict/index.ts';
 import { installPaths, type Profile } from '../profile/index.ts';
 import { listenerAddressesOf } from './clients/listener-addresses.ts';
 import type { ServerContext } from './context.ts';
+import { restoreErrors } from './errors.ts';
 import { ownPageOf } from './web-addresses.ts';
 
 /** `hasWebConsole`: its port is open. Returns the function to call after each transition. */
@@ -14,7 +16,12 @@ export function addressLogger(server: ServerContext, hasWebConsole: boolean): ()
     const isNew = pair.takesClients && !tookClients;
     tookClients = pair.takesClients;
     if (!isNew) return;
-    log.write({ level: 'info', text: `Clients connect to ${clientUrls(server.profile).join(', ')}` });
+    const { current } = server.quarantine;
+    if (current === null) logClientUrls(server);
+    else {
+      const { why, todo } = quarantineText(current);
+      log.write({ level: 'warn', code: 'LS_QUARANTINE', text: restoreErrors.LS_QUARANTINE(why, todo) });
+    }
     if (!hasWebConsole) return;
     const [certificate = null] = [certificates[0]?.current.usual.cert ?? []].flat();
     void ownPageOf(server.profile, certificate).then((page) => {
@@ -24,6 +31,9 @@ export function addressLogger(server: ServerContext, hasWebConsole: boolean): ()
     });
   };
 }
+
+export const logClientUrls = ({ profile, log }: ServerContext): void =>
+  log.write({ level: 'info', text: `Clients connect to ${clientUrls(profile).join(', ')}` });
 
 const clientUrls = (profile: Profile): string[] =>
   listenerAddressesOf(profile, hostname()).flatMap(({ own, floating }) => [...floating, own ?? []].flat());

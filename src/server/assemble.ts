@@ -62,6 +62,7 @@ import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
 import { fileWatcher, openSettings } from './settings/open-settings.ts';
 import { MemoryPlan } from './memory-plan.ts';
+import { PermittedProfile } from './quarantine/permitted-profile.ts';
 import { previewSettings } from './preview/index.ts';
 import { ProfileThread } from './settings/profile-thread.ts';
 import { historyFileIn } from './settings/settings-history.ts';
@@ -121,7 +122,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const { certificates } = deps.clients;
   // Some parts call others that are created after them.
   const late: { server: ServerContext | null } = { server: null };
-  const { broker, replication, connections, declarations, drops, metadata, pair } = opened;
+  const { broker, replication, connections, declarations, drops, metadata, pair, quarantine } = opened;
   closeLater(() => replication.close());
   const eventFile = openEventFile(profile.store.path, log);
   closeLater(() => eventFile.close());
@@ -224,7 +225,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const unreachable = () => Object.fromEntries(late.server?.readiness.whyUnready('forward') ?? []);
   closeLater(pollStandbyForwards({ ...common, forwards, unreachable }));
   const publish = createInternalPublish(opened, clock);
-  const triggers = openTriggers({ ...common, publish });
+  const permitted = new PermittedProfile({ running, quarantine, metadata });
+  const triggers = openTriggers({ ...common, running: permitted.running, publish });
   closeLater(() => triggers.close());
   const salvage = new SalvageMonitor({
     ...common,
@@ -265,6 +267,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   });
   const services = new ServerServices({
     ...common,
+    running: permitted.running,
+    isActive: () => pair.takesClients && quarantine.current === null,
     publish,
     repositories,
   });
@@ -429,7 +433,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => readiness.close());
   recordInterrupted({ queueMessages: opened.queueMessages, recorder, eventReplication });
   late.server = {
-    ...{ broker, replication, connections, declarations, drops, forwards, pair },
+    ...{ broker, replication, connections, declarations, drops, forwards, pair, quarantine },
     ...{ running, metadata, changes, recorder, services, queueMonitor, repositories, triggers, doctor },
     ...{ dropMonitor, takeovers, trends, batches, certificates, pairLog, eventReplication, clock, log },
     resolver: opened.resolver,
@@ -452,17 +456,19 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     profileFile,
     settings,
     status: new StatusCollector({
-      ...{ profile, pair, clock, log },
+      ...{ profile, pair, quarantine, clock, log },
       machines: deps.machines,
       names: new NameMonitor({ profile, clock }),
       restore: new PendingRestore({
         server: profile.server,
         root: profile.store.path,
-        store: replication.replica.view(),
+        restored: quarantine.unusedRestore,
+        lastSeq: replication.replica.lastSeq,
         log,
       }),
       onStatus: (status) => {
         // Updates the role first, because the server that is active now reports everything from here on.
+        permitted.update();
         triggers.updateRole(reportingRole(pair, status));
         updateRepositoryRole(repositories, pair);
         eventReplication.update(pair.peerHello?.incarnation ?? null);

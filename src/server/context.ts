@@ -52,6 +52,7 @@ export type ServerContext = Pick<
   | 'access'
   | 'destinations'
   | 'declarations'
+  | 'quarantine'
   | 'resolver'
   | 'settingsSweep'
   | 'backlogs'

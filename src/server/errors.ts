@@ -160,6 +160,9 @@ export const accessApiErrors = {
 } as const;
 
 export const restoreErrors = {
+  LS_QUARANTINE: (why: string, todo: string) => `This server is active, but ${why}. ${todo}`,
+  LS_QUARANTINE_PORTS: (why: string) =>
+    `The quarantine continues, because a port for clients can't be opened: ${why}`,
   LS_RESTORE_WAITS: (backup: string, todo: string) =>
     `This store was restored from the backup of ${backup}, and the restore is not finished. ${todo}`,
   LS_RESTORE_UNDONE: (backup: string, other: string) =>

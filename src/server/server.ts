@@ -33,6 +33,7 @@ import {
 } from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
+import { readRestoreNote } from '../rescue/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { addressLogger } from './address-lines.ts';
 import { openAdminPorts } from './admin.ts';
@@ -191,6 +192,7 @@ class ServerProcess {
           ),
         hasArchive: () => hasArchive(this.#running.current),
         trail: () => trailOf(this.#running.current),
+        restored: readRestoreNote(profile.store.path),
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },

@@ -48,7 +48,12 @@ test.runIf(released)(
 /** Starts a server whose store is out of date, and then the other one. */
 async function forceActive(pair: PairUnderTest, name: ServerName): Promise<void> {
   await pair.start(name).line(/does not serve/);
-  const forced = await pair.run('force-active', name, ['--why', 'a test'], `${otherServer(name)} is off\n`);
+  const forced = await pair.run(
+    'force-active',
+    name,
+    ['--why', 'a test', '--end-quarantine'],
+    `${otherServer(name)} is off\n`,
+  );
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
   pair.start(otherServer(name));
   await pair.waitUntilProtected();

@@ -145,7 +145,12 @@ test('a backup is taken from the server that stands by; both servers begin again
   );
   pair.server(passive).kill('SIGTERM');
   await pair.server(passive).ended;
-  const forced = await pair.run('force-active', active, ['--why', 'a mistake'], `${passive} is off\n`);
+  const forced = await pair.run(
+    'force-active',
+    active,
+    ['--why', 'a mistake', '--end-quarantine'],
+    `${passive} is off\n`,
+  );
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
   expect(forced.output).toContain('This finishes the restore');
   expect(await advice()).toMatch(`Start the ${passive}`);

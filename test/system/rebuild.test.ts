@@ -65,7 +65,15 @@ test('both machines are rebuilt from a backup, with TLS, users, operators, messa
   await startWitness(join(root, 'for-witness.yaml'));
   await second.lockstep('restore', backup);
   await second.serve('secondary').line(/LS_RESTORE_WAITS/);
-  const force = ['force-active', 'secondary', '--why', 'restore', '--confirm', 'primary is off'];
+  const force = [
+    'force-active',
+    'secondary',
+    '--why',
+    'restore',
+    '--end-quarantine',
+    '--confirm',
+    'primary is off',
+  ];
   await vi.waitFor(() => second.lockstep(...force), { timeout: 60_000, interval: 200 });
   // The client checks the certificate of each server in turn.
   expect(await second.lockstep('sub', 'kept/#', '-C', '1', ...login)).toContain('kept/it hello');

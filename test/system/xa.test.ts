@@ -69,7 +69,12 @@ test('a restore brings back a branch that was committed: force-active lists it, 
   for (const name of [standby, active]) await site.stop(name);
   await site.lockstep('restore', file, '--replace');
   await pair.start(active).line(/does not serve/);
-  const forced = await pair.run('force-active', active, ['--why', 'a test'], `${standby} is off\n`);
+  const forced = await pair.run(
+    'force-active',
+    active,
+    ['--why', 'a test', '--end-quarantine'],
+    `${standby} is off\n`,
+  );
   expect(forced.output).toMatch(new RegExp(`${X}\\n.*from before force-active`));
   const manager = await XaClient.real(site.port('openwire'));
   await manager.prepare(Y, { sends: [['replies', 'new']] });

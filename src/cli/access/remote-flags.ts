@@ -59,7 +59,7 @@ const API_COMMANDS = [
     'repository',
   ],
   ...['user', 'group', 'rule', 'access', 'operator', 'directory'],
-  ...['apply', 'profiles set', 'switchover', 'stop', 'restart', 'reload', 'force-active'],
+  ...['apply', 'profiles set', 'switchover', 'stop', 'restart', 'reload', 'force-active', 'quarantine'],
 ];
 
 /** `words`: a command line, or the name of a command. */

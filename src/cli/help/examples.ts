@@ -35,6 +35,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'forward aside': 'cloud --again --newer-than 1d',
   'forward end': 'cloud',
   'forward sql': 'history',
+  'quarantine end': '--clients-only',
   'transaction list': 'orders-1',
   'transaction show': '0000019a4f',
   'transaction commit': '0000019a4f --why "the database has order 4711"',

@@ -11,13 +11,14 @@ import { nullIfUnavailable } from '../access/active-server.ts';
 import { branchLines } from '../queues/transaction.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
+import { offerQuarantineEnd } from './quarantine.ts';
 import { readMergedEvents } from '../status/merged-events.ts';
 import { pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
 import { serverCommand, type TargetOptions } from '../target-options.ts';
 import { requirePhrase } from '../terminal/confirm.ts';
 
-type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
+type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string; endQuarantine?: boolean }>;
 
 export function addForceActiveCommand(program: Command): void {
   serverCommand(
@@ -27,6 +28,7 @@ export function addForceActiveCommand(program: Command): void {
   )
     .requiredOption('--why <text>', 'reason to keep in the record')
     .option('--confirm <words>', 'confirmation that a person would type, for scripts')
+    .option('--end-quarantine', 'after a restore: also end the quarantine, without asking', false)
     .action(async (server: ServerName, options: ForceOptions) => {
       const servers = await serversOf(server, options);
       const { own, peer } = servers;
@@ -59,6 +61,7 @@ export function addForceActiveCommand(program: Command): void {
               ...branchLines(page),
             ].join('\n'),
           );
+        if (mine.quarantine !== undefined) await offerQuarantineEnd(servers, options.endQuarantine === true);
       } else {
         console.error(
           `force-active ${report.kind === 'refused' ? 'was refused' : 'failed'}: ${report.why} (see docs/EMERGENCY.md) [${report.code}]`,

@@ -45,6 +45,7 @@ export function addRestoreCommand(program: Command): void {
           `  1. Start the ${server}.`,
           `  2. lockstep force-active ${server} --why "restored the backup of ${dateText(at)}"`,
           `  3. Start the ${other}. It copies everything from the ${server}, and sets its own store aside.`,
+          '  4. lockstep quarantine end. Until then, the pair accepts no clients and acts on no other system.',
         ].join('\n'),
       );
     });

@@ -138,9 +138,9 @@ async function restoredHere(
   { server, store }: Profile,
   options: TargetOptions,
 ): Promise<ServerName | undefined> {
-  if (readRestoreNote(store.path) !== null) return server;
+  if (readRestoreNote(store.path)?.isOver === false) return server;
   const other = await profileOf(otherServer(server), { ...options, set: [] }, 'look').catch(() => null);
-  return other !== null && readRestoreNote(other.store.path) !== null ? other.server : undefined;
+  return other !== null && readRestoreNote(other.store.path)?.isOver === false ? other.server : undefined;
 }
 
 const UNSET = `NOT SET UP   This machine does not belong to a pair yet, and no server is running.

@@ -352,6 +352,10 @@ export class Broker {
     return due;
   }
 
+  get willCount(): number {
+    return [...this.#state.wills.all()].length;
+  }
+
   /** The client's will and when it is due; null if it has none. */
   willOf(clientId: string): HeldWill | null {
     return this.#state.wills.get(clientId);

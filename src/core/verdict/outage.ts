@@ -6,6 +6,7 @@
 import { otherServer, type ServerName } from '../../base/index.ts';
 import { lockLabels, serves, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from '../../reports/index.ts';
+import { quarantineText } from './quarantine-report.ts';
 import { firstAmong, unmetNeedsOf } from './unmet-needs.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */
@@ -32,6 +33,13 @@ export function outageOf(own: ReportedStatus): Outage | null {
       why: `the ${active} is active, but does not accept clients yet: it is still applying its journal, or waits for the ${other} to store it`,
       todo: `Wait. If this lasts for minutes, the log of the ${active} says why.`,
     };
+  if (own.quarantine?.allows === 'nothing') {
+    const { why, todo } = quarantineText(own.quarantine);
+    return {
+      why,
+      todo: own.inSync.includes(other) ? todo : `${todo} Start the ${other} too, unless it is running.`,
+    };
+  }
   const cable = unmetNeedOf(own, active, 'cable');
   return cable === null
     ? null

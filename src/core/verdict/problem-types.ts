@@ -10,6 +10,7 @@ import { MACHINE_PROBLEMS } from './machine-problems.ts';
 import { MEMORY_PROBLEMS } from './memory-problem.ts';
 import { PAIR_PROBLEMS } from './pair-problems.ts';
 import { PROFILE_PROBLEMS, BOTH_PROFILES_PROBLEMS } from './profile-report.ts';
+import { QUARANTINE_PROBLEMS } from './quarantine-report.ts';
 import { QUEUE_PROBLEMS } from './queue-problems.ts';
 import { LOSS_PROBLEMS } from './salvage-report.ts';
 import { SESSION_PROBLEMS } from './session-queues.ts';
@@ -19,6 +20,7 @@ import type { ProblemTraits } from './problem.ts';
 /** Problems that are equally serious are listed in this order. */
 export const PROBLEM_GROUPS = [
   PAIR_PROBLEMS,
+  QUARANTINE_PROBLEMS,
   LOSS_PROBLEMS,
   MACHINE_PROBLEMS,
   FEATURE_PROBLEMS,

@@ -4,6 +4,11 @@
  */
 
 export interface BrokerPlugin {
+  /**
+   * `runs`: operators' commands need it, and it does nothing by itself. `waits`: it acts on other systems. Absent: it
+   * begins when clients are allowed. A plugin that has not begun gets no calls, as on the standby.
+   */
+  readonly inQuarantine?: 'runs' | 'waits';
   /** The server is becoming active and will open its ports. */
   begin?(): void;
   /**

@@ -49,6 +49,7 @@ import { PendingProposals } from './pending-proposals.ts';
 import { ProducerPacer } from './producer-pacer.ts';
 import { SpaceGate } from './space-gate.ts';
 import { ClientListeners } from './client-listeners.ts';
+import { RunningPlugins, type Allowed } from './running-plugins.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
 import { TrafficTable } from './traffic/traffic-table.ts';
@@ -71,6 +72,8 @@ export type ConnectionsDeps = Readonly<{
   deliveryBytesMax?: number | undefined;
   /** As `FormatsInUse.isCurrent`. Absent: always. */
   isCurrent?: () => boolean;
+  /** What a quarantine allows. Absent: there is none. */
+  allowed?: () => Allowed;
   /** `mqtt`, and `jms` for the listeners of all other protocols. */
   protocols: Readonly<Record<string, (context: ConnectionContext) => Protocol>>;
   /** Other components that run while this server is active. */
@@ -113,15 +116,13 @@ export class Connections {
   readonly #readQueue: WorkQueue<() => void>;
   readonly #delivery: DeliveryLoop;
   readonly #protocols: ReadonlyMap<string, ProtocolEntry>;
-  readonly #plugins: readonly BrokerPlugin[];
-  /** The plugins that can throttle clients. */
-  readonly #throttlingPlugins: readonly BrokerPlugin[];
-  /** Those that are called after deliveries, which is several times for each entry. */
-  readonly #deliveryPlugins: readonly BrokerPlugin[];
+  readonly #plugins: RunningPlugins;
   readonly #table = new ConnectionTable();
   readonly #isCurrent = (): boolean => this.#deps.isCurrent?.() ?? true;
   #clientsMax = 0;
   #isServing = false;
+  /** What has begun since this server became active. */
+  #allowed: Allowed = 'nothing';
   /** Changes when the server starts or stops accepting clients. */
   #term = 0;
   #dropReporter: DropReporter | null = null;
@@ -138,8 +139,8 @@ export class Connections {
     this.#pacer = new ProducerPacer(clock);
     this.#drain = new Drain({
       clock,
-      drainPlugins: () => this.#plugins.flatMap((plugin) => plugin.drain?.() ?? []),
-      collectSends: () => this.#plugins.flatMap((plugin) => plugin.collectSends?.() ?? []),
+      drainPlugins: () => this.#plugins.all.flatMap((plugin) => plugin.drain?.() ?? []),
+      collectSends: () => this.#plugins.all.flatMap((plugin) => plugin.collectSends?.() ?? []),
       stopAccepting: () => {
         for (const connection of [...this.#table.all]) connection.read();
         proposals.flushPending();
@@ -182,7 +183,7 @@ export class Connections {
       options,
       isDraining: () => this.#drain.isDraining,
       isDelivered: () => this.#delivery.isEmpty,
-      isPluginThrottling: () => this.#throttlingPlugins.some((plugin) => plugin.isThrottling?.()),
+      isPluginThrottling: () => this.#plugins.throttling.some((plugin) => plugin.isThrottling?.()),
     });
     this.#readQueue = new WorkQueue({
       clock,
@@ -204,7 +205,7 @@ export class Connections {
       proposeLater: this.#pending.proposeLater,
       flushPending: () => proposals.flushPending(),
       onDelivered: () => {
-        for (const plugin of this.#deliveryPlugins) plugin.delivered?.();
+        for (const plugin of this.#plugins.delivering) plugin.delivered?.();
       },
       onEmpty: () => {
         this.checkBackpressure();
@@ -220,7 +221,7 @@ export class Connections {
       bySession: this.#table.bySession,
       reviewProtocols: (warn) =>
         Array.from(this.#protocols.values(), ({ protocol }) => protocol.reviewAccess?.(warn) ?? []),
-      isDraining: () => this.#drain.isDraining,
+      isDraining: () => this.#drain.isDraining || this.#allowed === 'nothing',
       propose: this.#pending.propose,
       warn: (code, text) => this.#warnings.warn(code, `A client ${text}`),
     });
@@ -243,12 +244,10 @@ export class Connections {
         return [name, { context, protocol: createProtocol(context) }];
       }),
     );
-    this.#plugins = [
+    this.#plugins = new RunningPlugins([
       ...Array.from(this.#protocols.values(), ({ protocol }) => protocol),
       ...(deps.plugins ?? []).map((createPlugin) => createPlugin(this.#createContext())),
-    ];
-    this.#throttlingPlugins = this.#plugins.filter((plugin) => plugin.isThrottling !== undefined);
-    this.#deliveryPlugins = this.#plugins.filter((plugin) => plugin.delivered !== undefined);
+    ]);
   }
 
   /** Checks whether every port is open or could be opened. */
@@ -261,7 +260,7 @@ export class Connections {
    * Otherwise returns the reason, and no port is bound.
    */
   async bind(): Promise<string | null> {
-    return this.#isServing ? null : this.#listeners.bind();
+    return this.#allowed === 'nothing' ? this.#listeners.bind() : null;
   }
 
   /**
@@ -276,19 +275,34 @@ export class Connections {
     this.#term += 1;
     const term = this.#term;
     this.#pairClock.begin(this.#deps.broker.latestTime);
-    const at = this.#pairClock.now();
-    this.#pending.propose({ type: 'claimed', at }, () => {
-      this.#forEachPlugin((plugin) => plugin.claimed?.());
-      this.#review.check();
-      this.onClaimed(at);
-    });
-    this.#forEachPlugin((plugin) => plugin.begin?.());
     try {
-      await this.#listeners.open((stream, listener) => this.#connected(stream, listener, term));
+      await this.beginAllowed();
     } catch (failure) {
       if (term === this.#term) await this.close('a port could not be opened');
       throw failure;
     }
+  }
+
+  /**
+   * Begins what a quarantine allows. Call it again when that is more. Until clients are allowed, no port is open, and
+   * those of the last active server do not count as disconnected.
+   */
+  async beginAllowed(): Promise<void> {
+    const [before, term] = [this.#allowed, this.#term];
+    const allowed = (this.#allowed = this.#deps.allowed?.() ?? 'everything');
+    const isOpening = before === 'nothing' && allowed !== 'nothing';
+    if (isOpening) {
+      const at = this.#pairClock.now();
+      this.#pending.propose({ type: 'claimed', at }, () => {
+        this.#forEachPlugin((plugin) => plugin.claimed?.());
+        this.#review.check();
+        this.onClaimed(at);
+      });
+    }
+    const added = this.#plugins.begin(allowed);
+    if (isOpening) await this.#listeners.open((stream, listener) => this.#connected(stream, listener, term));
+    else if (allowed === 'nothing') await this.#listeners.close();
+    else for (const plugin of added) plugin.claimed?.();
   }
 
   /**
@@ -299,6 +313,7 @@ export class Connections {
     if (!this.#isServing) return this.#listeners.isBound ? this.#listeners.close() : this.#listeners.closing;
     this.#term += 1;
     this.#isServing = false;
+    this.#allowed = 'nothing';
     this.#dropReporter?.end();
     this.#pending.close();
     this.#pairClock.end();
@@ -308,7 +323,7 @@ export class Connections {
     for (const { context } of this.#protocols.values()) context.clients.clear();
     this.#table.clear();
     this.trafficTable.clear();
-    this.#forEachPlugin((plugin) => plugin.end?.());
+    this.#plugins.end();
     // Plugins can have consumers too.
     this.#deps.broker.groupDispatch.reset();
     this.#delivery.clear();
@@ -441,6 +456,7 @@ export class Connections {
     this.spaceGate.wake();
     this.checkBackpressure();
     if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
+    if (this.#allowed === 'nothing') return;
     this.#review.check();
     this.#sweep.check();
     this.#trimmer.check(this.memoryGate.bytesMax());
@@ -568,7 +584,7 @@ export class Connections {
   }
 
   #forEachPlugin(call: (plugin: BrokerPlugin) => void): void {
-    for (const plugin of this.#plugins) call(plugin);
+    for (const plugin of this.#plugins.all) call(plugin);
   }
 
   #connected(stream: ByteStream, listener: Listener, term: number): StreamEvents {

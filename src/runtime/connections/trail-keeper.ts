@@ -13,6 +13,7 @@ export type TrailSettings = Readonly<{ excluded: readonly string[] }>;
 type Context = Pick<ConnectionContext, 'broker' | 'clock' | 'propose' | 'isDraining'>;
 
 export class TrailKeeper implements BrokerPlugin {
+  readonly inQuarantine = 'runs';
   readonly #context: Context;
   readonly #settings: () => TrailSettings | null;
   #isActive = false;

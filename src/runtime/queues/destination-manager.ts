@@ -63,6 +63,7 @@ export type DestinationManagerDeps = Readonly<{
 
 const QUEUE_NAME = new RegExp(`^(?!forward/)[^+#\\p{Cc}]{1,${LIMITS.queueNameLength}}$`, 'u');
 export class DestinationManager implements Destinations, BrokerPlugin {
+  readonly inQuarantine = 'runs';
   readonly virtualTopicOf: VirtualTopics;
   readonly subscriptions: TopicSubscriptions;
   readonly sends: QueueSends;

@@ -30,6 +30,7 @@ export type DropTotalsDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'pr
   }>;
 
 export class DropTotals implements BrokerPlugin {
+  readonly inQuarantine = 'runs';
   /** Called before the totals of a client's queue are forgotten, if it has any. */
   onEnded: ((queue: DeclaredQueueView) => void) | null = null;
   readonly #deps: DropTotalsDeps;

@@ -72,6 +72,7 @@ import { Replication, type ReplicationDeps, type DiskReserve } from '../replicat
 import type { StoreCheckOptions } from '../replication/options.ts';
 import { OperatorPublisher, Watches } from '../topics/index.ts';
 import { pairLabel } from './pair-label.ts';
+import { Quarantine, type RestoredStore } from './quarantine.ts';
 import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
 
 export type ServerPorts = Readonly<{
@@ -118,6 +119,8 @@ export type ServerSettings = Readonly<{
   hasArchive?: () => boolean;
   /** Returns null unless an archive wants notes. Call `trail.update` after a change. */
   trail?: (() => TrailSettings | null) | undefined;
+  /** Absent or null: no store of this server comes from a backup. */
+  restored?: RestoredStore | null;
   plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
@@ -170,6 +173,7 @@ export class ServerCore {
   readonly amqp: JmsService;
   readonly access: AccessController;
   readonly metadata: ReplicatedMetadata;
+  readonly quarantine: Quarantine;
   readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
   readonly destinations: Destinations;
@@ -271,6 +275,11 @@ export class ServerCore {
     this.replication = replication;
     const now = (): number => this.connections.now();
     this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
+    this.quarantine = new Quarantine({
+      restored: settings.restored ?? null,
+      replica: replication.replica,
+      metadata: this.metadata,
+    });
     const isCurrent = (): boolean => replication.formats.isCurrent;
     const shares = (this.shares = new DiskShares({
       ...{ me, broker },
@@ -372,6 +381,7 @@ export class ServerCore {
       log,
       options: settings.mqtt,
       isCurrent,
+      allowed: () => this.quarantine.current?.allows ?? 'everything',
       memory,
       deliveryBytesMax: settings.deliveryBytesMax,
       capacities: { own: settings.capacity, ofStandby: () => this.pair.standbyCapacity },
@@ -381,12 +391,14 @@ export class ServerCore {
       },
       plugins: [
         (context) => (late.trail = new TrailKeeper(context, () => settings.trail?.() ?? null)),
+        // First, so that its note precedes every other entry.
+        () => this.quarantine,
         (context) =>
           createDeliveryTracker(context, {
             metadata: this.metadata,
             forcedSeq: jms.forcedSeq,
           }),
-        () => ({ begin: () => this.repair.cut.onActive() }),
+        () => ({ inQuarantine: 'runs', begin: () => this.repair.cut.onActive() }),
         () => this.declarations,
         (context) => (late.sweep = new SettingsSweep(sweep, context)),
         createExpirySweep,

@@ -50,6 +50,7 @@ const ended = (): TopicRefusal =>
   refusal('LS_WATCH_ENDED', topicErrors.LS_WATCH_ENDED(WATCH_LIMITS.idleMs / 1000));
 
 export class Watches implements BrokerPlugin {
+  readonly inQuarantine = 'runs';
   readonly #context: Pick<ConnectionContext, 'broker' | 'clock' | 'pairClock' | 'random'>;
   readonly #byId = new Map<string, Watch>();
   readonly #filters = new FilterTree<Watch, null>();

@@ -57,6 +57,7 @@ import {
   storeConfirmLossEndpoint,
   storeRemoveOutdatedEndpoint,
 } from './store.ts';
+import { quarantineEndEndpoint, quarantineEndpoint } from './quarantine.ts';
 import { storeUpgradeEndpoint } from './upgrade.ts';
 import { userTrafficEndpoint } from './user-traffic.ts';
 import { watchesEndpoint } from './watches.ts';
@@ -153,6 +154,8 @@ export const endpoints = {
   'POST /store-upgrade': storeUpgradeEndpoint,
   'POST /salvage': salvageEndpoint,
   'POST /salvage-decision': salvageDecisionEndpoint,
+  'GET /quarantine': quarantineEndpoint,
+  'POST /quarantine-end': quarantineEndEndpoint,
   'POST /backup': backupEndpoint,
   'POST /archive': archiveEndpoint,
   'GET /journal': journalEndpoint,

@@ -18,6 +18,7 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair'> &
     log: Log;
     machines?: Readonly<{ isReplaced: boolean }>;
     names?: Pick<NameMonitor, 'unresolved'>;
+    quarantine?: Pick<ServerCore['quarantine'], 'current'>;
     restore?: Pick<PendingRestore, 'backupAt' | 'update'>;
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
@@ -70,6 +71,7 @@ export class StatusCollector {
     const status = pair.status();
     const unresolvedNames = names?.unresolved(status) ?? [];
     const restoredBackupAt = restore?.backupAt ?? null;
+    const quarantine = this.#deps.quarantine?.current ?? null;
     const isPeers = isPeerActive(status, pair.arbitration, profile.timing);
     const activeSince = serves(status.state) ? (this.#activeSince ?? pair.since) : null;
     return {
@@ -81,6 +83,7 @@ export class StatusCollector {
       peer: { ...status.peer, since: this.#peer.since },
       lock: { ...status.lock, ...lockLocation(profile.lock), isPeers },
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
+      ...(quarantine === null ? {} : { quarantine }),
       ...(unresolvedNames.length === 0 ? {} : { unresolvedNames }),
       ...(machines?.isReplaced === true ? { isReplaced: true } : {}),
     };

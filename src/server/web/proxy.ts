@@ -20,6 +20,7 @@ import type { ServerContext } from '../context.ts';
 const BLOCKED_ROUTES = [
   'POST /stop',
   'POST /force-active',
+  'POST /quarantine-end',
   'POST /replace',
   'POST /ca-key',
   'POST /backup',

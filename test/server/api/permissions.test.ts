@@ -32,7 +32,7 @@ const TABLE: Row[] = [
     LOOK,
     `/status /pair /problems /watch /metrics /events /history /trends /pair-history
     /clients /user-traffic /client-waits /queues /access /services /forwards /triggers
-    /repositories /store /salvage /operators /profile /certificate /transactions`,
+    /repositories /store /salvage /operators /profile /certificate /transactions /quarantine`,
   ),
   ...each('GET', 'decide', '/topics /store-cut /journal'),
   ...each('POST', 'member run decide', '/registry'),
@@ -47,7 +47,7 @@ const TABLE: Row[] = [
     'decide',
     `/directory-test /stop /force-active /replace /ca-key /access /access-rules /access-preview /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
-    /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /salvage /salvage-decision /backup
+    /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /quarantine-end /salvage /salvage-decision /backup
     /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions /archive`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [

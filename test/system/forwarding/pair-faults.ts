@@ -156,7 +156,12 @@ export async function restoredPair(site: Site): Promise<void> {
   mend(site);
   expect(await pair.run('restore', active, [file, '--replace'])).toMatchObject({ code: 0 });
   await pair.start(active).line(/does not serve/);
-  const forced = await pair.run('force-active', active, ['--why', 'a test'], `${passive} is off\n`);
+  const forced = await pair.run(
+    'force-active',
+    active,
+    ['--why', 'a test', '--end-quarantine'],
+    `${passive} is off\n`,
+  );
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
   pair.start(passive);
   await pair.waitUntilProtected();

@@ -117,7 +117,7 @@ export class Site {
     const forced = await this.pair.run(
       'force-active',
       name,
-      ['--why', 'a test'],
+      ['--why', 'a test', '--end-quarantine'],
       `${otherServer(name)} is off\n`,
     );
     expect(forced, forced.output).toMatchObject({ code: 0 });

@@ -39,10 +39,14 @@ export async function readKilledStore(
 }
 
 /** Starts this server alone and forces it to be active. Then the other one joins. */
-export async function startByForce(pair: PairUnderTest, name: ServerName): Promise<void> {
+export async function startByForce(
+  pair: PairUnderTest,
+  name: ServerName,
+  flags = ['--end-quarantine'],
+): Promise<void> {
   const other = otherServer(name);
   await pair.start(name).line(/does not serve/);
-  const forced = await pair.run('force-active', name, ['--why', 'a test'], `${other} is off\n`);
+  const forced = await pair.run('force-active', name, ['--why', 'a test', ...flags], `${other} is off\n`);
   expect(forced, forced.output).toMatchObject({ code: 0 });
   pair.start(other);
   expect(await pair.waitUntilProtected()).toMatchObject({ active: name });

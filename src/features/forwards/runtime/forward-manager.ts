@@ -84,6 +84,7 @@ export type ForwardManagerDeps = Readonly<{
   Pick<QueueSourcesDeps, 'ensureQueue'>;
 
 export class ForwardManager implements BrokerPlugin {
+  readonly inQuarantine = 'waits';
   readonly deps: ForwardManagerDeps;
   readonly context: ConnectionContext;
   /** The forwards that this server runs, by name. One that was changed or removed stays until it has finished. */

@@ -37,6 +37,8 @@ export type ServicesDeps = Readonly<{
   metadata: ReplicatedMetadata;
   changes: MetadataUpdates;
   recorder: EventRecorder;
+  /** Returns true while this server may have the floating addresses, and give services to members. */
+  isActive: () => boolean;
   publish: InternalPublish;
   repositories: Pick<Repositories, 'completeGeneration'>;
   clock: Clock;
@@ -59,15 +61,15 @@ export class ServerServices {
     const { profile, running, pair, rpc, metadata, recorder, clock, log } = deps;
     const repositoryNames = Object.keys(profile.repositories);
     this.#required = new RequiredRepositories(repositoryNames, deps);
-    this.#required.setServices(profile.services);
+    this.#required.setServices(running.current.services);
     const leaseMs = serviceLeaseMs(profile.timing);
     this.#runner = new ServiceRunner({
       me: profile.server,
-      services: withoutRepositories(profile.services, repositoryNames),
+      services: withoutRepositories(running.current.services, repositoryNames),
       leaseMs,
       addresses: profile.addresses,
       addressMs: profile.timing.peerTimeout,
-      takesClients: () => pair.takesClients,
+      takesClients: deps.isActive,
       programs: servicePrograms(profile, leaseMs, {
         clock,
         log,
@@ -195,7 +197,7 @@ function registryName({ registry: { name, kind }, pair, server }: Profile): stri
   return kind === 'pair' ? memberId(name, server) : name;
 }
 
-function registryOf({ profile, pair, rpc, metadata, clock }: ServicesDeps): ServiceRegistry {
+function registryOf({ profile, pair, isActive, rpc, metadata, clock }: ServicesDeps): ServiceRegistry {
   const { kind, heartbeat } = profile.registry;
   const name = registryName(profile);
   if (kind === 'pair')
@@ -204,7 +206,7 @@ function registryOf({ profile, pair, rpc, metadata, clock }: ServicesDeps): Serv
       rpc,
       metadata,
       clock,
-      term: () => (pair.takesClients ? (pair.context.claim?.epoch ?? null) : null),
+      term: () => (isActive() ? (pair.context.claim?.epoch ?? null) : null),
       timeoutMs: heartbeat,
     });
   return databaseRegistry(profile, kind, { name, pair: profile.pair.name });

@@ -17,6 +17,7 @@ type Deps = Pick<ImportHost, 'drops' | 'admission'> &
   Readonly<{ metadata: Pick<ReplicatedMetadata, 'read' | 'operation' | 'namesBelow'> }>;
 
 export class QueueMessages implements BrokerPlugin {
+  readonly inQuarantine = 'runs';
   /** Called when this server stops being active. */
   onEnded: (() => void) | null = null;
   /** Records a command that the previous active server had not finished. */

@@ -50,6 +50,7 @@ const notPublished = (why: string): TopicRefusal =>
   refusal('LS_TOPIC_PUBLISH', topicErrors.LS_TOPIC_PUBLISH(why));
 
 export class OperatorPublisher implements BrokerPlugin {
+  readonly inQuarantine = 'runs';
   readonly #context: ConnectionContext;
   readonly #admission: Admission;
   /** Each gives up waiting for a commit. */
