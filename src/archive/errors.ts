@@ -24,6 +24,19 @@ export const archiveErrors = {
     `the archive does not cover ${target}. ${nearest}`,
   LS_ARCHIVE_AMBIGUOUS: (time: string, why: string, entries: string) =>
     `${time} is not one point in the journal, because ${why}. Name an entry instead${entries}`,
+  LS_ARCHIVE_NOT_PROMOTED: (directory: string) =>
+    `no second site has been promoted from ${directory}. lockstep archive promote does that`,
+  LS_ARCHIVE_RESPONDS: (address: string) =>
+    `nothing was promoted, because the first site may still be serving at ${address}. To move without a loss, add --planned. To promote regardless, add --anyway`,
+  LS_ARCHIVE_MOVE: (why: string) => `the move can't start, because ${why}. Nothing was changed`,
+  LS_ARCHIVE_NOT_RUNNING: (directory: string) =>
+    `the archive in ${directory} is not running, or is frozen, and only it can reach the servers. Start it, and repeat the command`,
+  LS_ARCHIVE_FIRST_SITE: (why: string) =>
+    `the first site has not done as the archive asked: ${why}. lockstep archive status shows each server`,
+  LS_ARCHIVE_PROMOTING: (directory: string) =>
+    `another command is promoting, retiring or unretiring in ${directory}. Wait for it, or end it`,
+  LS_ARCHIVE_PROMOTION_FILE: (path: string, why: string) =>
+    `${path} can't be used: ${why}. Check its disk and its permissions. If it is damaged, see docs/operate/second-site.md`,
 } as const;
 
 type Code = keyof typeof archiveErrors;

@@ -19,11 +19,11 @@ export type Step<Server> = Readonly<
 /** `behind`: it has no further entry yet. */
 type Relation = 'ahead' | 'behind' | 'tooOld' | 'forked' | 'otherPair' | 'unusable';
 
-/** Only the active server's word ends a timeline. The other one may have a history that the pair has left. */
+/** Only the authority's word ends a timeline. The other one may have a history that the pair has left. */
 export function nextStep<Server extends Offering>(held: Held, servers: readonly Server[]): Step<Server> {
   const related = servers.map((server) => ({ server, relation: relationOf(held, server.offer) }));
   const withRole = (role: JournalOffer['role']) => related.filter(({ server }) => server.offer.role === role);
-  const active = newestActive(servers);
+  const active = authorityOf(servers);
   const relation = related.find(({ server }) => server === active)?.relation ?? 'unusable';
   if (relation === 'otherPair') return { kind: 'otherPair' };
   if (relation === 'forked') return { kind: 'start', cause: held.position === null ? 'none' : 'forked' };
@@ -37,10 +37,15 @@ export function nextStep<Server extends Offering>(held: Held, servers: readonly 
   return relation === 'tooOld' ? { kind: 'start', cause: 'tooOld' } : { kind: 'wait' };
 }
 
-/** A server that was frozen may still call itself active. */
-export function newestActive<Server extends Offering>(servers: readonly Server[]): Server | undefined {
+/** The active server, or else a retired one with the pair's last entries. One that was frozen may still call itself active. */
+export function authorityOf<Server extends Offering>(servers: readonly Server[]): Server | undefined {
   const epochOf = ({ offer }: Server): number => offer.journal?.epochs.at(-1)?.epoch ?? 0;
-  return servers.filter(({ offer }) => offer.role === 'active').sort((a, b) => epochOf(b) - epochOf(a))[0];
+  const seqOf = ({ offer }: Server): number => offer.journal?.appliedSeq ?? 0;
+  const active = servers.filter(({ offer }) => offer.role === 'active');
+  const retired = servers.filter(({ offer }) => offer.retirement?.end?.isFinal);
+  return (active.length > 0 ? active : retired).sort(
+    (a, b) => epochOf(b) - epochOf(a) || seqOf(b) - seqOf(a),
+  )[0];
 }
 
 function relationOf({ pairId, position }: Held, { journal }: JournalOffer): Relation {

@@ -10,7 +10,7 @@ import { checkBackup, readBackupHead, type BackupHead } from '../rescue/index.ts
 import { readTimelines, requireSpace, UNFINISHED, type Timeline } from './directory.ts';
 import { storeEntries } from './entry-stream.ts';
 import { archiveError } from './errors.ts';
-import { newestActive, nextStep, type Offering, type Step } from './next-step.ts';
+import { authorityOf, nextStep, type Offering, type Step } from './next-step.ts';
 import type { Answer, ServerLink } from './server-link.ts';
 import { MismatchError, TimelineWriter, type NewBase } from './timeline-writer.ts';
 
@@ -122,11 +122,11 @@ export class Receiver {
     if (!this.#waiting.some(({ askedAt }) => askedAt > reached.askedAt)) this.failure = null;
   }
 
-  /** Prefers the standby. Returns null if no server of this pair is active, or none has sent a whole backup. */
+  /** Prefers the standby. Returns null if no server of this pair is active or retired, or none has sent a whole backup. */
   async fetchBase(name: string): Promise<FetchedBase | null> {
     const { directory, log } = this.#deps;
     const servers = this.#servers();
-    const active = newestActive(servers);
+    const active = authorityOf(servers);
     const journal = active?.offer.journal;
     if (!journal || journal.pairId !== (this.#pairId ?? journal.pairId)) return null;
     const path = join(directory, name + UNFINISHED);
@@ -139,7 +139,9 @@ export class Receiver {
           if (at === undefined) throw new Error('the active server is not responding');
           await writeWithIncrementalSync(path, withSpace(directory, bytes));
           const head = await checkBackup(path);
-          if (head.pairId !== journal.pairId || head.origin.last.seq < journal.appliedSeq)
+          // A retired server also offers entries that it has not applied. They follow in the stream.
+          const isShort = active.offer.role === 'active' && head.origin.last.seq < journal.appliedSeq;
+          if (head.pairId !== journal.pairId || isShort)
             throw new Error('it has less than the active server');
           return { path, origin: head.origin, at, head, completeAt: active.offer.at };
         });

@@ -9,9 +9,10 @@ import { SystemClock } from '../io/system/index.ts';
 import type { ArchiveReport } from '../reports/index.ts';
 import { diskOf, FORMAT, FORMAT_FILE, hasArchive, readTimelines, UNFINISHED } from './directory.ts';
 import { ArchiveError, archiveError } from './errors.ts';
+import { readPromotion, type Promotion } from './promotion.ts';
 import { Receiver } from './receiver.ts';
 import { ServerLink, type ArchiveAccess } from './server-link.ts';
-import { reportOf, writeProgress } from './status.ts';
+import { readProgress, reportOf, writeProgress } from './status.ts';
 import { setProperties } from './trace/coverage.ts';
 import { Upkeep } from './upkeep.ts';
 
@@ -48,7 +49,8 @@ async function openDirectory(directory: string): Promise<ServerLock> {
   await makePrivateDirectory(directory);
   const isNew = !(await hasArchive(directory));
   const isOwn = (name: string): boolean =>
-    /^(\d{6}|lost\+found|server\.lock|status\.json)$/.test(name) || name === FORMAT_FILE + UNFINISHED;
+    /^(\d{6}|lost\+found|promotion|server\.lock|status\.json)$/.test(name) ||
+    name === FORMAT_FILE + UNFINISHED;
   if (isNew && !(await readdir(directory)).every(isOwn))
     throw archiveError('LS_ARCHIVE_DIRECTORY', directory, 'it contains other files');
   const lock = await lockOf(directory);
@@ -82,11 +84,15 @@ async function follow(settings: ArchiveSettings): Promise<void> {
   /** The jobs that have failed last time, each with the reason. */
   const failures = new Map<string, string>();
   const stopped = (): string | null => receiver.failure ?? [...failures.values()][0] ?? null;
+  /** Undefined while its file can't be read. */
+  let promotion: Promotion | null | undefined = await readPromotion(directory).catch(() => undefined);
+  let heardAt = (await readProgress(directory))?.heardAt ?? null;
   const report = (): ArchiveReport =>
     reportOf(upkeep.timelines, {
       entry: receiver.writer?.position.last.seq ?? 0,
       lagMs: receiver.lagMs,
       stopped: stopped(),
+      promotion,
     });
   if (await setProperties(directory, properties))
     log.write({ level: 'info', text: 'The index is written again, because it needs a further property' });
@@ -125,17 +131,35 @@ async function follow(settings: ArchiveSettings): Promise<void> {
     writeProgress(directory, {
       ...{ at: clock.wall(), pair: access.pair, archive: access.archive },
       ...{ lagMs: receiver.lagMs, stopped: stopped() },
+      ...{ entry: receiver.writer?.position.last.seq ?? 0, heardAt },
+      servers: links.map((link) => link.progress),
       unreachable: links.flatMap(({ last }) => (typeof last === 'string' ? [last] : [])),
     });
+  const exchange = async (link: ServerLink): Promise<void> => {
+    const { offer } = (await receiver.exchange(link)) ?? {};
+    if (offer?.role === 'active') heardAt = offer.at;
+  };
+  const followPromotion = async (): Promise<void> => {
+    promotion = await readPromotion(directory).catch((error: unknown) => {
+      promotion = undefined;
+      throw error;
+    });
+  };
+  /** What only the first site had must stay, with a base backup before it. */
+  const deleteOld = async (): Promise<void> => {
+    if (promotion === null || promotion?.state === 'cancelled') await upkeep.deleteOld();
+    else upkeep.timelines = await readTimelines(directory);
+  };
   signal.addEventListener('abort', () => links.forEach((link) => link.close()));
   // The reader ends last, so that it gets all entries.
   const written = new AbortController();
   const indexing = repeat('index', INTERVAL_MS.confirm, () => upkeep.indexNew(written.signal));
   await Promise.all([
-    ...links.map((link) => repeat(link.address, INTERVAL_MS.exchange, () => receiver.exchange(link))),
+    ...links.map((link) => repeat(link.address, INTERVAL_MS.exchange, () => exchange(link))),
+    repeat('promotion', INTERVAL_MS.confirm, followPromotion),
     repeat('receive', INTERVAL_MS.receive, () => receiver.step()),
     repeat('confirm', INTERVAL_MS.confirm, () => receiver.confirm().finally(publish)),
-    repeat('delete', INTERVAL_MS.upkeep, () => upkeep.deleteOld()),
+    repeat('delete', INTERVAL_MS.upkeep, deleteOld),
     repeat('base', INTERVAL_MS.upkeep, () => upkeep.renewBase()),
   ]);
   try {

@@ -8,6 +8,7 @@ import {
   type archiveReportSchema,
   type JournalOffer,
 } from '../reports/index.ts';
+import type { ServerProgress } from './status.ts';
 
 /** What `lockstep archive file` writes. */
 export type ArchiveAccess = Readonly<{
@@ -29,12 +30,13 @@ const ANSWER_MS_MAX = 5_000;
 const AVOID_MS = 3_000;
 
 /** `askedAt`: on this process's clock. */
-export type Answer = Readonly<{ offer: JournalOffer; askedAt: number }>;
+export type Answer = Readonly<{ offer: JournalOffer; report: ArchiveReport; askedAt: number }>;
 
 export class ServerLink {
   readonly address: string;
   /** The outcome of the last exchange: an answer, or why there was none. Null before the first. */
   last: Answer | string | null = null;
+  readonly #server: ArchiveAccess['servers'][number];
   readonly #client: AdminClient<Endpoints>;
   readonly #deps: Readonly<{ clock: Clock; log: Log }>;
   #avoidedUntil = -Infinity;
@@ -46,7 +48,16 @@ export class ServerLink {
   ) {
     this.#client = new AdminClient({ ...server, secret: key, archive });
     this.address = this.#client.address;
+    this.#server = server;
     this.#deps = deps;
+  }
+
+  get progress(): ServerProgress {
+    const { last, address } = this;
+    if (last === null || typeof last === 'string') return { ...this.#server, address, answer: null };
+    const { role, retirement } = last.offer;
+    const order = last.report.promotion?.retirement ?? null;
+    return { ...this.#server, address, answer: { isActive: role === 'active', order, retirement } };
   }
 
   get isAvoided(): boolean {
@@ -66,7 +77,7 @@ export class ServerLink {
       const options = { timeoutMs: ANSWER_MS_MAX, isRepeatable: true };
       const offer = journalOfferSchema.parse(await this.#client.post('/archive', report, options));
       if (!wasConnected) log.write({ level: 'info', text: `Connected to ${this.address}` });
-      return (this.last = { offer, askedAt });
+      return (this.last = { offer, report, askedAt });
     } catch (error) {
       const text =
         errorCode(error) === 'LS_ADMIN_TOKEN'

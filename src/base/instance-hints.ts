@@ -11,7 +11,7 @@ export const systemdUnitOf = (name: string): string =>
 export const PAIR_COMMANDS = [
   'access|apply|backup|certificates|clear|clients|directory|doctor|drill|force-active|forward|group|import|log|rates|move|problems',
   'operator|profiles|pub|queue|registry|reload|replace|report|repository|restart|restore|retained|rule|salvage|store',
-  'serve|server|service|status|stop|sub|switchover|tails|token|transaction|trigger|user|wait|watch|web|witness file',
+  'serve|server|service|status|stop|sub|switchover|tails|token|transaction|trigger|unretire|user|wait|watch|web|witness file',
 ].join('|');
 /** Text in the quotes of a shell or of JSON is data, for example a payload. */
 export const QUOTED = String.raw`(?<![\w\\])(?:'[^'\n]*(?:'\\''[^'\n]*)*'|"[^"\\\n]*(?:\\.[^"\\\n]*)*")`;

@@ -87,6 +87,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
     restore: async () => (await import('./rescue/restore.ts')).addRestoreCommand,
     quarantine: async () => (await import('./rescue/quarantine.ts')).addQuarantineCommand,
     archive: async () => (await import('./archive/archive.ts')).addArchiveCommand,
+    unretire: async () => (await import('./rescue/unretire.ts')).addUnretireCommand,
     rebuild: async () => (await import('./rescue/rebuild.ts')).addRebuildCommand,
     drill: async () => (await import('./drill/drill.ts')).addDrillCommand,
     report: async () => (await import('./status/report.ts')).addReportCommand,

@@ -16,6 +16,25 @@ export const archiveCheckSchema = z.object({
   failure: reason.nullable().describe('Null if the check has passed.'),
 });
 
+export const retirementOrderSchema = z.object({
+  id: z.string().max(100).describe('A server that has ended this order does not take it again.'),
+  pairId: z.string().max(100).describe('Only servers of this pair take it.'),
+  at: timestamp,
+  by: reason,
+  why: reason,
+});
+export type RetirementOrder = Report<typeof retirementOrderSchema>;
+
+const promotionSchema = z.object({
+  state: z
+    .enum(['moving', 'promoted', 'confirmed', 'cancelled'])
+    .describe('`moving` and `confirmed` retire the servers, and `cancelled` ends that.'),
+  at: timestamp,
+  why: reason,
+  pairId: z.string().max(100).describe('The pair at the first site.'),
+  retirement: z.string().max(100).optional().describe('The ID of the order to retire.'),
+});
+
 export const archiveReportSchema = z.object({
   entry: count.describe('The last entry that it has synced.'),
   lagMs: z.number().describe('It has everything that was acknowledged this long ago.'),
@@ -25,6 +44,10 @@ export const archiveReportSchema = z.object({
   lastGap: archiveGapSchema.nullable(),
   lastCheck: archiveCheckSchema.nullable(),
   shortenedAt: timestamp.nullable().describe('When it last deleted something early, for lack of space.'),
+  promotion: promotionSchema
+    .nullable()
+    .optional()
+    .describe("Null if no second site was promoted. Absent if the archive can't tell."),
 });
 export type ArchiveReport = Report<typeof archiveReportSchema>;
 
@@ -34,6 +57,19 @@ export const archiveStatusSchema = z.object({
   report: archiveReportSchema.nullable(),
 });
 export type ArchiveStatus = Report<typeof archiveStatusSchema>;
+
+export const retirementOfferSchema = z.object({
+  state: z
+    .enum(['none', 'retired', 'ended'])
+    .describe("`ended`: an operator or the archive has ended this archive's order."),
+  whyNot: reason.nullable().describe("Why this archive can't retire the server; null if it can."),
+  warnings: listOf(z.string()).describe('What even a planned move would leave behind.'),
+  end: z
+    .object({ epoch: count, seq: count, chain: count, isFinal: z.boolean() })
+    .nullable()
+    .describe("A retired server's last entry. `isFinal`: `journal` includes it, even if it is not applied."),
+});
+export type RetirementOffer = Report<typeof retirementOfferSchema>;
 
 export const journalOfferSchema = z.object({
   at: timestamp,
@@ -48,5 +84,6 @@ export const journalOfferSchema = z.object({
     })
     .nullable()
     .describe('The applied entries that this server still has. Null if its store is incomplete or damaged.'),
+  retirement: retirementOfferSchema.optional(),
 });
 export type JournalOffer = Report<typeof journalOfferSchema>;

@@ -10,6 +10,10 @@ export {
   type ArchiveReport,
   type ArchiveStatus,
   type JournalOffer,
+  retirementOfferSchema,
+  type RetirementOffer,
+  retirementOrderSchema,
+  type RetirementOrder,
 } from './archive.ts';
 export {
   type Finding,

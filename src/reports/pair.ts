@@ -94,6 +94,17 @@ export const pairStatusSchema = z.object({
   quarantine: quarantineSchema
     .optional()
     .describe('The pair was restored, and no operator has ended its quarantine.'),
+  isRecordOfFormerPair: z
+    .boolean()
+    .optional()
+    .describe('The record is of the pair that this server belonged to before a restore of another pair.'),
+  retired: z
+    .object({ at: timestamp, by: z.string(), why: z.string() })
+    .optional()
+    .describe('It takes no role, because a second site has taken over.'),
+  awaitedArchives: listOf(z.string())
+    .optional()
+    .describe('It takes no role until these archives have said that no second site has taken over.'),
   isReplaced: z
     .boolean()
     .optional()

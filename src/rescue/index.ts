@@ -4,6 +4,7 @@
  */
 export { backupOf, BACKUP_START, withMachineFiles, type BackupHead } from './backup-format.ts';
 export { checkBackup, readBackup, readBackupHead, readMachineFiles } from './read-backup.ts';
+export { JournalMessageReader } from './journal-message-reader.ts';
 export type { MachineFiles, SavedFile, SavedMachine } from './machine-files.ts';
 export { readRestoreNote, removeRestoreNote, writeRestoreNote, type RestoreNote } from './restore-note.ts';
 export {

@@ -11,7 +11,7 @@ import { SystemRandom } from '../io/system/index.ts';
 import type { BackupHead } from './backup-format.ts';
 import { checkBackup, readBackup } from './read-backup.ts';
 import { RescueError, rescueErrors } from './errors.ts';
-import { writeRestoreNote } from './restore-note.ts';
+import { readRestoreNote, writeRestoreNote } from './restore-note.ts';
 
 export type RestoreRequest = Readonly<{
   file: string;
@@ -52,6 +52,12 @@ export async function restoreBackup({
     const entries = previous.journal.last.seq;
     if (entries > 0 && !replaces)
       throw new RescueError('LS_RESTORE_THERE', rescueErrors.LS_RESTORE_THERE(path, entries));
+    // A restore that is repeated finds the first one's store.
+    const earlier = readRestoreNote(path);
+    const formerPairId =
+      (earlier?.isOver === false ? earlier.formerPairId : null) ??
+      previous.identity.pairId ??
+      previous.clearedOf;
     const next = await root.begin(head.origin, head.pairId);
     try {
       // An earlier release would ignore the quarantine.
@@ -63,6 +69,7 @@ export async function restoreBackup({
         storeId: next.identity.storeId,
         backupAt: head.at,
         seq: head.origin.last.seq,
+        formerPairId: formerPairId === head.pairId ? undefined : formerPairId,
       });
     } catch (failure) {
       await root.abandon(next);

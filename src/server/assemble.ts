@@ -24,6 +24,8 @@ import { profileQueues } from '../runtime/queues/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import type { MemoryReport } from '../reports/index.ts';
 import { isVirgin, TOLERATED_MS } from '../core/pair/index.ts';
+import { recordCommand } from './api/admin-endpoint.ts';
+import type { Endpoints } from './api/endpoints.ts';
 import { recordInterrupted } from './api/message-audit.ts';
 import { AddressMonitor } from './clients/address-monitor.ts';
 import { AwayTimes } from './clients/away-times.ts';
@@ -68,6 +70,7 @@ import { ProfileThread } from './settings/profile-thread.ts';
 import { historyFileIn } from './settings/settings-history.ts';
 import { ReadinessMonitor } from './readiness/index.ts';
 import { CaKey } from './replacement/ca-key.ts';
+import { Retirement } from './retirement/retirement.ts';
 import { TakeoverTimer } from './monitoring/takeover-timer.ts';
 import { Trends } from './monitoring/trends.ts';
 import { briefStatusOf } from './api/status.ts';
@@ -431,6 +434,12 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     certificates: deps.clients.certificatesByListener,
   });
   closeLater(() => readiness.close());
+  const retirement = new Retirement({
+    ...{ pair, replication, connections, running, clock, log },
+    tellPeer: (order) => peerAdminClient<Endpoints>(running).post('/retire', order),
+    waitUntil: (condition, ms) => started().status.waitUntil(condition, ms),
+    record: (order, by, why) => recordCommand({ recorder }, { order, why }, by, { kind: 'done' }),
+  });
   recordInterrupted({ queueMessages: opened.queueMessages, recorder, eventReplication });
   late.server = {
     ...{ broker, replication, connections, declarations, drops, forwards, pair, quarantine },
@@ -458,6 +467,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     status: new StatusCollector({
       ...{ profile, pair, quarantine, clock, log },
       machines: deps.machines,
+      retirement,
       names: new NameMonitor({ profile, clock }),
       restore: new PendingRestore({
         server: profile.server,
@@ -473,6 +483,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         updateRepositoryRole(repositories, pair);
         eventReplication.update(pair.peerHello?.incarnation ?? null);
         recorder.update(status);
+        retirement.update();
         salvage.update();
         problems.update(pair.state !== 'STOPPED');
         historyReplication.update(pair.state);
@@ -487,6 +498,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       },
     }),
     archives: new ArchiveRegistry(common),
+    retirement,
     awayTimes,
     directory,
     directoryOperators,

@@ -18,6 +18,7 @@ import type { ArchiveRegistry } from './monitoring/archive-registry.ts';
 import type { ProblemMonitor } from './monitoring/problem-monitor.ts';
 import type { CaKey } from './replacement/ca-key.ts';
 import type { Machines } from './replacement/machines.ts';
+import type { Retirement } from './retirement/retirement.ts';
 import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { DirectoryOperators } from './operators/directory-operators.ts';
@@ -77,6 +78,7 @@ export type ServerContext = Pick<
     eventReplication: Pick<EventReplication, 'recorded' | 'flush'>;
     trends: Trends;
     archives: ArchiveRegistry;
+    retirement: Retirement;
     metadata: ReplicatedMetadata;
     changes: MetadataUpdates;
     recorder: EventRecorder;

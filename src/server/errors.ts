@@ -168,3 +168,8 @@ export const restoreErrors = {
   LS_RESTORE_UNDONE: (backup: string, other: string) =>
     `The restore of the backup of ${backup} is undone: the ${other} is active with its own data, which this server now copies. To restore the backup, stop both servers, run lockstep restore again, and keep the ${other} stopped until this server is active`,
 } as const;
+
+export const retirementErrors = {
+  LS_PAIR_RETIRED: (why: string) =>
+    `This server takes no role, because ${why}. Its store stays whole. Only if the second site is off, end that with lockstep unretire`,
+} as const;

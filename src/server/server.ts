@@ -280,6 +280,7 @@ class ServerProcess {
       ),
     );
     await pair.start();
+    context.retirement.start();
     // Rehearses only while this server is still looking for the other one.
     const shouldContinue = (): boolean => this.#stopping === null && !serves(pair.state);
     if (!shouldContinue() || !isWarmUpEnabled()) return;

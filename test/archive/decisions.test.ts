@@ -20,6 +20,10 @@ describe('the next step', () => {
       journal: journal && { pairId: 'p', firstSeq: 1, appliedSeq: 120, epochs: [A, B], ...journal },
     },
   });
+  const retired = (journal: object) => {
+    const { offer } = server('none', journal);
+    return { isAvoided: false, offer: { ...offer, retirement: { end: { isFinal: true } } } };
+  };
   const claim = (epoch: number, firstSeq: number) => ({ epoch, claimId: 'c', firstSeq });
 
   test.each([
@@ -48,6 +52,8 @@ describe('the next step', () => {
     ['also in an epoch with the same number', [server('active', { epochs: [A, claim(2, 50)] })], 'forked'],
     ['but not for a server that waits', [server('none', { epochs: [A, claim(2, 50)] })], 'wait'],
     ['or one that was frozen', [server('active', { epochs: [A], appliedSeq: 49 }), server('none')], 'active'],
+    ['has a gap if a retired server has dropped it', [retired({ firstSeq: 102 })], 'tooOld'],
+    ['but not if one that only waits has', [server('none', { firstSeq: 102 })], 'wait'],
     ['stops at another pair', [server('active', { pairId: 'q' })], 'otherPair'],
     ['waits without servers', [], 'wait'],
   ])('%s', (_, servers, expected) => {

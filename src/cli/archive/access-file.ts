@@ -23,7 +23,7 @@ import { refuseForeign } from '../terminal/output-file.ts';
 
 const HEAD = [
   '# For the archive. On its machine, run: lockstep archive serve <this file>',
-  "# Keep it private: its key can read all of the pair's messages. It can't change anything.",
+  "# Keep it private: its key can read all of the pair's messages. With secondSite, it can also retire the pair.",
 ];
 
 export async function writeAccessFile(

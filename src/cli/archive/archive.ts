@@ -10,10 +10,13 @@ import { parseCertainTimeSpan } from '../terminal/duration.ts';
 import { payloadFormatOption } from '../terminal/message-lines.ts';
 import type { BackupOptions } from './backup.ts';
 import { parseBefore, parseMoment } from './moment.ts';
+import type { PromoteOptions } from './promote.ts';
+import type { RetireOptions } from './retire.ts';
 import type { ServeOptions } from './serve-archive.ts';
 import type { TraceOptions } from './trace.ts';
 
 const KEEP_MS = 14 * 86_400_000;
+const REASON_MAX = 200;
 const SIZE_MIN = 1024 * 1024;
 const [TRACED_USUAL, PROPERTIES_MAX] = [20, 3] as const;
 
@@ -80,6 +83,7 @@ export function addArchiveCommand(program: Command): void {
     .action(async (id: string | undefined, options: TraceOptions, command: Command) =>
       (await import('./trace.ts')).showTrace(id, options, (why) => command.error(`error: ${why}`)),
     );
+  addSecondSiteCommands(group);
   withDirectory(group.command('verify'))
     .description('read the whole archive, and test a restore from each base backup to the next')
     .action(async (options: DirectoryOption) => (await import('./verify.ts')).verifyArchive(options));
@@ -91,6 +95,49 @@ export function addArchiveCommand(program: Command): void {
       const server = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
       await (await import('./access-file.ts')).writeAccessFile(name, file, server, options);
     });
+}
+
+function addSecondSiteCommands(group: Command): void {
+  const confirmed = (name: string): Command =>
+    withDirectory(group.command(name)).option(
+      '--confirm <words>',
+      'confirmation that a person would type, for scripts',
+    );
+  confirmed('promote')
+    .description('write the backup with which a second site takes over, as a new pair')
+    .requiredOption('--output <file>', 'backup file')
+    .requiredOption('--why <text>', "reason, for the first site's status and events", parseReason)
+    .option(
+      '--planned',
+      'first retire both servers and fetch their last entry, so that nothing is lost',
+      false,
+    )
+    .option('--rehearse', 'only write the file; the archive and the first site stay as they are', false)
+    .addOption(
+      new Option('--anyway', 'promote even if the first site responds').default(false).conflicts('planned'),
+    )
+    .addOption(
+      new Option(
+        '--before <moment>',
+        'leave out everything from this time or entry on, such as damaged entries',
+      )
+        .argParser(parseBefore)
+        .conflicts('planned'),
+    )
+    .action(async (options: PromoteOptions) => (await import('./promote.ts')).promote(options));
+  confirmed('retire')
+    .description('after a promotion: confirm that the second site serves, and retire the first')
+    .action(async (options: RetireOptions) => (await import('./retire.ts')).retire(options));
+  confirmed('unretire')
+    .description('cancel a promotion, and let the first site serve again')
+    .action(async (options: RetireOptions) => (await import('./retire.ts')).unretire(options));
+}
+
+function parseReason(typed: string): string {
+  const why = typed.trim().replaceAll(/\s+/g, ' ');
+  if (why === '' || why.length > REASON_MAX)
+    throw new InvalidArgumentError(`Give a reason of at most ${REASON_MAX} characters.`);
+  return why;
 }
 
 const withDirectory = (command: Command): Command =>

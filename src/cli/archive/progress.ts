@@ -13,3 +13,13 @@ export function showProgress(signal?: AbortSignal): Progress {
     console.error(`${what}: ${Math.min(99, Math.floor((100 * done) / Math.max(total, 1)))} %`);
   };
 }
+
+/** Shows what a command is waiting for, if that takes long. */
+export function showWaits(): (why: string) => void {
+  let shownAt = performance.now();
+  return (why) => {
+    if (performance.now() - shownAt < INTERVAL_MS) return;
+    shownAt = performance.now();
+    console.error(`Waiting: ${why}`);
+  };
+}

@@ -2,9 +2,12 @@
 import {
   lastIndexed,
   missingIn,
+  obedienceOf,
   readLocalStatus,
+  readPromotion,
   sizeOf,
   type LocalStatus,
+  type Promotion,
   type Timeline,
 } from '../../archive/index.ts';
 import {
@@ -22,21 +25,26 @@ import { jsonText } from '../terminal/json-text.ts';
 const CURRENT_MS = 5_000;
 const LABEL_WIDTH = 13;
 
-type State = 'CURRENT' | 'BEHIND' | 'STOPPED' | 'NOT RUNNING';
+type State = 'CURRENT' | 'BEHIND' | 'PROMOTED' | 'STOPPED' | 'NOT RUNNING';
 
 export async function showStatus({
   directory,
   json,
 }: Readonly<{ directory: string; json: boolean }>): Promise<void> {
   const status = await readLocalStatus(directory);
-  const report = summaryOf(status, Date.now());
+  const report = summaryOf(status, await readPromotion(directory), Date.now());
   const isWell = report.state === 'CURRENT' && report.failedChecks.length === 0;
   process.exitCode = exitCode(!status.isRunning ? 'silent' : isWell ? 'done' : 'thoughtful');
   if (json) return console.log(jsonText({ directory, ...report }));
   for (const [label, text] of linesOf(report)) console.log(label.padEnd(LABEL_WIDTH) + text);
 }
 
-function summaryOf({ isRunning, progress, timelines: all }: LocalStatus, now: number) {
+function summaryOf(
+  { isRunning, progress, timelines: all }: LocalStatus,
+  decided: Promotion | null,
+  now: number,
+) {
+  const promotion = decided?.state === 'cancelled' ? null : decided;
   const timelines = all.filter(({ bases }) => bases.length > 0);
   const lagMs = progress && timelines.length > 0 ? Math.max(0, now - progress.at) + progress.lagMs : null;
   const stopped = isRunning ? (progress?.stopped ?? null) : null;
@@ -44,15 +52,18 @@ function summaryOf({ isRunning, progress, timelines: all }: LocalStatus, now: nu
     ? 'NOT RUNNING'
     : stopped !== null
       ? 'STOPPED'
-      : (lagMs ?? Infinity) < CURRENT_MS
-        ? 'CURRENT'
-        : 'BEHIND';
+      : promotion !== null
+        ? 'PROMOTED'
+        : (lagMs ?? Infinity) < CURRENT_MS
+          ? 'CURRENT'
+          : 'BEHIND';
   const checks = timelines.flatMap(({ bases }) => bases).flatMap(({ check }) => check ?? []);
   return {
     ...{ state, lagMs, stopped },
     pair: progress?.pair ?? null,
     archive: progress?.archive ?? null,
     unreachable: isRunning ? (progress?.unreachable ?? []) : [],
+    promotion: promotion && promotionOf(promotion, { isRunning, progress, timelines }),
     bytes: sizeOf(all),
     timelines: timelines.map(rangeOf),
     entriesNotIndexed: timelines
@@ -63,6 +74,50 @@ function summaryOf({ isRunning, progress, timelines: all }: LocalStatus, now: nu
     verifiedAt: checks.findLast(({ failure }) => failure === null)?.at ?? null,
     failedChecks: checks.flatMap(({ at, failure }) => (failure === null ? [] : { at, why: failure })),
   };
+}
+
+function promotionOf(promotion: Promotion, { isRunning, progress, timelines }: LocalStatus) {
+  const { state, at, why } = promotion;
+  const position = 'position' in promotion ? promotion.position : null;
+  const servers = isRunning ? (progress?.servers ?? []) : [];
+  const finals = servers
+    .flatMap(({ answer }) => answer?.retirement?.end ?? [])
+    .filter(({ isFinal }) => isFinal);
+  const isActive = servers.some(({ answer }) => answer?.isActive);
+  const last = progress?.entry ?? 0;
+  return {
+    ...{ state, at, why },
+    entry: position?.seq ?? null,
+    laterEntries: position === null ? 0 : Math.max(0, last - position.seq),
+    hasGap: position !== null && (timelines.at(-1)?.number ?? 0) > position.timeline,
+    /** It has the end of the first site's journal. */
+    isFinal: !isActive && finals.length > 0 && finals.every(({ seq }) => seq <= last),
+    servers: servers.map((server) =>
+      'retirement' in promotion
+        ? obedienceOf(server, promotion).text
+        : `${server.address} ${server.answer === null ? 'does not answer the archive' : server.answer.isActive ? 'is active' : 'is not retired'}`,
+    ),
+  };
+}
+
+function promotionLines(promotion: ReturnType<typeof promotionOf> | null): (readonly [string, string])[] {
+  if (promotion === null) return [];
+  const { state, at, why, entry, laterEntries, hasGap, isFinal, servers } = promotion;
+  const later = `${countWithNoun(laterEntries, 'entry', 'entries')}${hasGap ? ', with a gap' : ''}`;
+  const next = {
+    moving:
+      'the move is not finished. Repeat lockstep archive promote --planned, or run lockstep archive unretire',
+    promoted: 'when the second site serves, run lockstep archive retire',
+    confirmed: isFinal ? null : 'keep the archive running until it has the end of the first site',
+    cancelled: null,
+  }[state];
+  const lost = `${later}${isFinal ? '' : ' so far'}${laterEntries > 0 ? ': lockstep archive replay --lost' : ''}`;
+  return [
+    ['promoted', `${dateText(at)}${entry === null ? '' : `, with entry ${entry}`}: ${why}`],
+    ...servers.map((text) => ['first site', text] as const),
+    ...(entry === null ? [] : [['since then', lost] as const]),
+    ...(next === null ? [] : [['next', next] as const]),
+  ];
 }
 
 const rangeOf = ({ number, bases: [first], facts: { complete, gap } }: Timeline) => ({
@@ -77,13 +132,12 @@ const rangeOf = ({ number, bases: [first], facts: { complete, gap } }: Timeline)
 function linesOf(report: ReturnType<typeof summaryOf>): (readonly [label: string, text: string])[] {
   const { state, lagMs, stopped, timelines, verifiedAt } = report;
   const lag = lagMs === null ? null : lagMs < 60_000 ? roundedTimeText(lagMs) : durationText(lagMs);
+  const behind = lag === null ? 'without a base backup yet' : `${lag} behind`;
   const names = report.pair === null ? '' : `archive ${report.archive} of ${report.pair}, `;
   return [
-    [
-      state,
-      `${names}${lag === null ? 'without a base backup yet' : `${lag} behind`}, ${bytesText(report.bytes)}`,
-    ],
+    [state, `${names}${report.promotion === null ? `${behind}, ` : ''}${bytesText(report.bytes)}`],
     ...(stopped === null ? [] : [['cause', stopped] as const]),
+    ...promotionLines(report.promotion),
     ...report.unreachable.map((why) => ['server', why] as const),
     ...timelines.flatMap(({ number, from, until, gapBefore: gap }, index) => [
       ...(gap === null || index === 0

@@ -84,6 +84,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'archive file': 'north',
   'archive serve': 'for-archive.yaml --directory /srv/archive --keep 14d',
   'archive backup': '--before 14:03 --output before.backup',
+  'archive promote': '--output north.backup --why "fire"',
   'witness add': 'for-witness.yaml',
   'witness remove': 'plant',
   'profiles show': 'secondary',

@@ -40,6 +40,13 @@ export async function requirePhrase(
     throw new CliError('LS_CLI_CONFIRM', cliErrors.LS_CLI_CONFIRM(phrase, typed), exitCode('refused'));
 }
 
+export const confirmSecondSiteIsOff = (given: string | undefined): Promise<void> =>
+  requirePhrase(
+    'the second site is off',
+    'If a second site is serving, both will. What it has done since the promotion will be missing here.\nIf it is off, and will stay off, type: the second site is off\n> ',
+    given,
+  );
+
 export const YES_TO_EFFECTS = 'do not ask if the change cuts clients off or removes messages';
 
 export const warningLines = (warnings: readonly string[]): string[] =>

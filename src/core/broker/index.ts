@@ -18,7 +18,7 @@
 export { Broker, type BrokerStats } from './broker.ts';
 export { FilterTree, topicMatches } from './topics/filter-tree.ts';
 export { excessOf, topicLimitErrors, type TopicLimits } from './topics/topic-limits.ts';
-export { isInternalAddress } from './topics/internal-address.ts';
+export { isInternalAddress, NOTE_PREFIX } from './topics/internal-address.ts';
 export { UnackedDelivery, type GroupMember, type LostConsumer } from './queues/unacked-deliveries.ts';
 export { isSameSelection, type DeclaredQueueView } from './declared-queues.ts';
 export {

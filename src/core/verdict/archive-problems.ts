@@ -23,6 +23,19 @@ const words = ({ name }: Archive, text: string, todo: string): Wording => ({
 });
 
 export const ARCHIVE_PROBLEMS = problemsOf(archivesIn, {
+  archivePromoted: problem({
+    area: 'archive',
+    level: 'critical',
+    label: 'a second site was promoted from it, and this pair still serves',
+    help: 'operate/second-site#if-the-first-site-comes-back',
+    find: ({ report }: Archive) => report?.promotion?.state !== 'cancelled' && report?.promotion,
+    words: ({ at, why }, archive) =>
+      words(
+        archive,
+        `a second site was promoted from it at ${dateText(at)} (${why}), so both sites may be serving`,
+        'on its machine, run lockstep archive retire to keep the second site, or lockstep archive unretire to keep this one',
+      ),
+  }),
   archiveSilent: problem({
     area: 'archive',
     level: 'warning',

@@ -6,7 +6,14 @@ export { adviceFor, pairTodo, stepsBelowStatus, wrongSecretAdvice } from './advi
 export { lostContactTexts } from './lost-contact.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export { forwardNotes, forwardStateText, forwardText } from './forward-report.ts';
-export { hasForeignRecord, obstacleOf, unresolvedName, type Obstacle, restoreAdvice } from './obstacle.ts';
+export {
+  hasForeignRecord,
+  obstacleOf,
+  unresolvedName,
+  type Obstacle,
+  restoreAdvice,
+  retiredText,
+} from './obstacle.ts';
 export { outageOf } from './outage.ts';
 export { assess, pairVerdict, type Silences } from './pair-verdict.ts';
 export {

@@ -49,6 +49,10 @@ export function restoreAdvice(
 
 /** `peer`: the status of the other server; null if it is not responding. */
 export function obstacleOf(own: ReportedStatus, peer: ReportedStatus | null = null): Obstacle {
+  // The force that finishes a restore also ends a wait.
+  const isForcedNext = own.restoredBackupAt !== undefined && own.retired === undefined;
+  const retirement = own.state === 'STOPPED' || isForcedNext ? null : retirementObstacleOf(own);
+  if (retirement !== null) return retirement;
   const found = withClearAdvice(own, peer, claimObstacleOf(own, peer));
   if (own.restoredBackupAt === undefined) return found;
   const why = `its store was restored from the backup of ${dateText(own.restoredBackupAt)}`;
@@ -83,7 +87,26 @@ function withClearAdvice(own: ReportedStatus, peer: ReportedStatus | null, found
   };
 }
 
-export const hasForeignRecord = ({ looks }: ReportedStatus): boolean => looks.some(isRecordForeign);
+/** A second site may have run as a pair of its own before it took over. Forcing is meant to replace that record. */
+export const hasForeignRecord = ({ looks, isRecordOfFormerPair }: ReportedStatus): boolean =>
+  isRecordOfFormerPair !== true && looks.some(isRecordForeign);
+
+export const retiredText = ({ at, by, why }: NonNullable<ReportedStatus['retired']>): string =>
+  `it was retired by ${by}, for the promotion of a second site at ${dateText(at)} (${why})`;
+
+/** Returns null unless the server is retired, or waits for an archive. */
+export function retirementObstacleOf({ retired, awaitedArchives }: ReportedStatus): Obstacle | null {
+  if (retired !== undefined)
+    return {
+      why: retiredText(retired),
+      todo: 'Send clients to the second site, and keep this store: see docs/operate/second-site.md. Only if that site is off, run lockstep unretire.',
+    };
+  if (awaitedArchives === undefined) return null;
+  return {
+    why: `it waits for the archive ${awaitedArchives.join(' and ')} to say whether a second site has taken over`,
+    todo: 'Start the archive, or fix the network to it. If no second site is serving, run lockstep unretire to continue without it.',
+  };
+}
 
 /** The advice if no obstacle is known. */
 export const CHECK_LOGS = {

@@ -11,6 +11,7 @@ import {
   hasForeignRecord,
   obstacleOf,
   RECONNECT,
+  retirementObstacleOf,
   rivalObstacle,
   syncObstacleOf,
   syncProgressText,
@@ -162,6 +163,7 @@ function absenceOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
   if (
     peer !== null &&
     (peer.isReplaced === true ||
+      retirementObstacleOf(peer) !== null ||
       hasForeignRecord(peer) ||
       firstAmong(unmetNeedsOf(peer), ['disk']) !== undefined)
   )

@@ -5,7 +5,7 @@
  * Source: docs/operate/upgrade.md.
  */
 import { turnsOf, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
-import { NO_PROPERTIES, type Broker, type Op, type OpId } from '../../core/broker/index.ts';
+import { NO_PROPERTIES, NOTE_PREFIX, type Broker, type Op, type OpId } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
 
 export type ReplicatedMetadataDeps = Readonly<{
@@ -91,9 +91,7 @@ export class ReplicatedMetadata {
   }
 }
 
-/** The start of a note's address, which clients can't name. */
-const PREFIX = '$\u0000lockstep/';
-const addressOf = (name: string): string => `${PREFIX}${name}`;
+const addressOf = (name: string): string => `${NOTE_PREFIX}${name}`;
 
 /** Returns the ID of the operation that last wrote a note; null if there is no such note. */
 export const noteWrittenAt = (broker: Pick<Broker, 'retainedAt'>, name: string): OpId | null =>
@@ -101,7 +99,7 @@ export const noteWrittenAt = (broker: Pick<Broker, 'retainedAt'>, name: string):
 
 /** Returns the name of the note at this address; null if it is no note. */
 export const noteNameOf = (address: string): string | null =>
-  address.startsWith(PREFIX) ? address.slice(PREFIX.length) : null;
+  address.startsWith(NOTE_PREFIX) ? address.slice(NOTE_PREFIX.length) : null;
 
 /** The note with the operators and their tokens: a JSON object by name. */
 export const OPERATORS_NOTE = 'operators';
@@ -112,4 +110,4 @@ export const replacementNote = (server: ServerName): string => REPLACED + server
 
 /** True if a published message is a note that the servers wrote for themselves. That of a replacement is not. */
 export const isMetadataMessage = ({ address }: Readonly<{ address: string }>): boolean =>
-  address.startsWith(PREFIX) && !address.startsWith(addressOf(REPLACED));
+  address.startsWith(NOTE_PREFIX) && !address.startsWith(addressOf(REPLACED));

@@ -16,8 +16,10 @@ const POLL_MS = 100;
 /** A store that has diverged may have applied an entry in another way than the pair. */
 const isSound = (replica: Replica): boolean => replica.view().isComplete && replica.integrity.canFollow;
 
-export function offeredJournal(replica: Replica): JournalOffer['journal'] {
-  const { appliedSeq, store } = replica;
+/** `finalSeq`: the last entry of a retired server, which hands out its whole journal. */
+export function offeredJournal(replica: Replica, finalSeq: number | null = null): JournalOffer['journal'] {
+  const { store } = replica;
+  const appliedSeq = seq(finalSeq ?? replica.appliedSeq);
   const { pairId } = store.identity;
   if (pairId === null || !isSound(replica)) return null;
   const { firstSeq, epochs } = store.journal;
@@ -28,12 +30,16 @@ export function offeredJournal(replica: Replica): JournalOffer['journal'] {
 export async function* appliedEntries(
   replica: Replica,
   after: Seq,
-  { clock, isWanted }: Readonly<{ clock: Clock; isWanted: () => boolean }>,
+  {
+    clock,
+    isWanted,
+    finalSeq,
+  }: Readonly<{ clock: Clock; isWanted: () => boolean; finalSeq?: () => number | null }>,
 ): Bytes {
   const { store } = replica;
   const isOpen = (): boolean => isWanted() && replica.store === store && isSound(replica);
   for (let sent = after; isOpen(); await new Promise<void>((resolve) => clock.after(POLL_MS, resolve)))
-    for (const through = replica.appliedSeq; sent < through && isOpen();) {
+    for (const through = seq(finalSeq?.() ?? replica.appliedSeq); sent < through && isOpen();) {
       const read = await store.journal.read(seq(sent + 1), READ_BYTES).catch(replica.integrity.nullIfDamaged);
       if (read === null) return;
       const bytes = read.subarray(0, lastSeqOf(read) <= through ? read.length : sizeThrough(read, through));

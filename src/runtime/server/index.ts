@@ -2,3 +2,4 @@
 export type { PluginHost, ServerPlugin } from './plugin.ts';
 export { QUARANTINE_NOTE, type Quarantine, type RestoredStore } from './quarantine.ts';
 export { ServerCore, type ServerPorts, type ServerSettings } from './server-core.ts';
+export { pairLabel } from './pair-label.ts';

@@ -13,6 +13,7 @@ import { accessPreviewEndpoint } from './access-preview.ts';
 import { accessRulesEndpoint } from './access-rules.ts';
 import { applyEndpoint } from './apply.ts';
 import { archiveEndpoint, journalEndpoint } from './archive.ts';
+import { retireEndpoint, unretireEndpoint } from './retirement.ts';
 import { backupEndpoint } from './backup.ts';
 import { certificateEndpoint } from './certificate.ts';
 import { browseEndpoint, payloadEndpoint } from './browse.ts';
@@ -159,6 +160,8 @@ export const endpoints = {
   'POST /backup': backupEndpoint,
   'POST /archive': archiveEndpoint,
   'GET /journal': journalEndpoint,
+  'POST /retire': retireEndpoint,
+  'POST /unretire': unretireEndpoint,
   'POST /operators': operatorChangeEndpoint,
   'POST /profile': profileChangeEndpoint,
   'POST /apply': applyEndpoint,

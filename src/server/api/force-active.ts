@@ -9,6 +9,7 @@ import type { ServerContext } from '../context.ts';
 import { doneResult, failedResult, endpoint, refusedInThisState, refusedResult } from './admin-endpoint.ts';
 
 const forcedSchema = resultSchema({ epoch: z.number(), nowServing: serverNameSchema });
+const RETIRED = 'this server is retired. If the second site is off, run lockstep unretire first';
 const TOO_LONG = 'the reason is too long for the record; use a shorter one';
 
 export const forceActiveEndpoint = endpoint({
@@ -25,7 +26,9 @@ export const forceActiveEndpoint = endpoint({
       return refusedInThisState(
         `this server is ${pair.state}, but only a server in state WAITING can be forced`,
       );
-    const refusal = mayForce(replication.replica.view(), pair.peerServes);
+    const refusal = server.retirement.isRetired
+      ? RETIRED
+      : mayForce(replication.replica.view(), pair.peerServes);
     if (refusal !== null) return refusedInThisState(refusal);
     const request = forceRequest(server, principal.name, why);
     return request === null ? refusedInThisState(TOO_LONG) : force(server, request);
@@ -61,6 +64,7 @@ export const storeCutEndpoint = endpoint({
   handle: async (server, { entry, why, isPeerOff = false }, { principal }) => {
     const request = forceRequest(server, principal.name, `cut before entry ${entry}: ${why}`);
     if (request === null) return notCut(TOO_LONG);
+    if (server.retirement.isRetired) return notCut(RETIRED);
     const whyNot = await server.repair.cut.run({ entry, isPeerOff });
     return whyNot === null ? force(server, request) : notCut(whyNot);
   },
@@ -77,7 +81,8 @@ function forceRequest({ replication, clock }: ServerContext, by: string, why: st
   return fits ? request : null;
 }
 
-async function force({ profile, pair, status }: ServerContext, request: ForceRequest) {
+async function force({ profile, pair, status, retirement }: ServerContext, request: ForceRequest) {
+  await retirement.endWait();
   pair.emit({ type: 'forceAsked', request });
   const { claimTimeout, keeperTimeout } = profile.timing;
   await status.waitUntil(

@@ -2,8 +2,7 @@
 import { dateText, otherServer, type Log, type ServerName, type StateName } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { restoreAdvice } from '../../core/verdict/index.ts';
-import type { RestoredStore } from '../../runtime/server/index.ts';
-import { removeRestoreNote, writeRestoreNote } from '../../rescue/index.ts';
+import { removeRestoreNote, writeRestoreNote, type RestoreNote } from '../../rescue/index.ts';
 import { restoreErrors } from '../errors.ts';
 
 export type PendingRestoreDeps = Readonly<{
@@ -11,7 +10,7 @@ export type PendingRestoreDeps = Readonly<{
   /** The directory of the stores. */
   root: string;
   /** As `Quarantine.unusedRestore` at the start. */
-  restored: RestoredStore | null;
+  restored: RestoreNote | null;
   lastSeq: number;
   log: Log;
 }>;
@@ -30,6 +29,11 @@ export class PendingRestore {
     if (this.backupAt === null) return;
     const text = restoreErrors.LS_RESTORE_WAITS(dateText(this.backupAt), restoreAdvice(server, 'force'));
     log.write({ level: 'warn', code: 'LS_RESTORE_WAITS', text });
+  }
+
+  /** The pair that this server belonged to, if it is restoring the backup of another one. */
+  get formerPairId(): string | undefined {
+    return this.backupAt === null ? undefined : this.#deps.restored?.formerPairId;
   }
 
   /** Must be called after each step of the pair. */

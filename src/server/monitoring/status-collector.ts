@@ -17,9 +17,10 @@ export type StatusCollectorDeps = Pick<ServerCore, 'pair'> &
     clock: Clock;
     log: Log;
     machines?: Readonly<{ isReplaced: boolean }>;
+    retirement?: Readonly<{ status: Pick<ReportedStatus, 'retired' | 'awaitedArchives'> }>;
     names?: Pick<NameMonitor, 'unresolved'>;
     quarantine?: Pick<ServerCore['quarantine'], 'current'>;
-    restore?: Pick<PendingRestore, 'backupAt' | 'update'>;
+    restore?: Pick<PendingRestore, 'backupAt' | 'formerPairId' | 'update'>;
     /** Called after each step of the pair. */
     onStatus: (status: ReportedStatus) => void;
   }>;
@@ -67,11 +68,13 @@ export class StatusCollector {
   }
 
   current(): ReportedStatus {
-    const { profile, pair, clock, restore, machines, names } = this.#deps;
+    const { profile, pair, clock, restore, machines, names, retirement } = this.#deps;
     const status = pair.status();
     const unresolvedNames = names?.unresolved(status) ?? [];
     const restoredBackupAt = restore?.backupAt ?? null;
     const quarantine = this.#deps.quarantine?.current ?? null;
+    const share = pair.arbitration.shareView;
+    const isRecordOfFormerPair = share.kind === 'record' && share.record.pairId === restore?.formerPairId;
     const isPeers = isPeerActive(status, pair.arbitration, profile.timing);
     const activeSince = serves(status.state) ? (this.#activeSince ?? pair.since) : null;
     return {
@@ -84,6 +87,8 @@ export class StatusCollector {
       lock: { ...status.lock, ...lockLocation(profile.lock), isPeers },
       ...(restoredBackupAt === null ? {} : { restoredBackupAt }),
       ...(quarantine === null ? {} : { quarantine }),
+      ...(isRecordOfFormerPair ? { isRecordOfFormerPair } : {}),
+      ...retirement?.status,
       ...(unresolvedNames.length === 0 ? {} : { unresolvedNames }),
       ...(machines?.isReplaced === true ? { isReplaced: true } : {}),
     };

@@ -26,6 +26,8 @@ const BLOCKED_ROUTES = [
   'POST /backup',
   'POST /archive',
   'GET /journal',
+  'POST /retire',
+  'POST /unretire',
   'POST /salvage',
   'POST /salvage-decision',
   'POST /store-cut',

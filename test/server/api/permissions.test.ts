@@ -48,7 +48,8 @@ const TABLE: Row[] = [
     `/directory-test /stop /force-active /replace /ca-key /access /access-rules /access-preview /clients
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
     /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /quarantine-end /salvage /salvage-decision /backup
-    /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions /archive`,
+    /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions /archive
+    /retire /unretire`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [
     [route, READ, { source: 'queue', name: 'A.1' }],

@@ -112,7 +112,7 @@ export class SlowLine {
   }
 }
 
-async function forward(
+export async function forward(
   { inside: [program = '', ...args] }: Machine,
   ports: readonly number[],
   later: RegisterCleanUp,

@@ -13,6 +13,8 @@ export const ARCHIVE_SETTING = 'archives.north.secret=a-secret-of-the-archive-01
 export class ArchiveUnderTest {
   readonly file: string;
   directory: string;
+  /** The start of its command lines, for another machine. */
+  inside: readonly string[] = [];
   process!: ServerUnderTest;
   readonly #pair: PairUnderTest;
   readonly #all: ServerUnderTest[] = [];
@@ -31,17 +33,19 @@ export class ArchiveUnderTest {
   /** The pair must have `ARCHIVE_SETTING`. Resolves when the archive is current. */
   static async start(pair: PairUnderTest, ...flags: string[]): Promise<ArchiveUnderTest> {
     const archive = new ArchiveUnderTest(pair);
-    const sets = pair.settings('primary').flatMap((set) => ['--set', set]);
-    expect(await archive.lockstep('archive', 'file', 'north', archive.file, ...sets)).toMatchObject({
-      code: 0,
-    });
+    await archive.writeFile();
     archive.serve(...flags);
     await archive.waitUntilCurrent();
     return archive;
   }
 
+  async writeFile(): Promise<void> {
+    const sets = this.#pair.settings('primary').flatMap((set) => ['--set', set]);
+    expect(await this.lockstep('archive', 'file', 'north', this.file, ...sets)).toMatchObject({ code: 0 });
+  }
+
   serve(...flags: string[]): ServerUnderTest {
-    return (this.process = this.#spawn([
+    return (this.process = this.spawn([
       'archive',
       'serve',
       this.file,
@@ -62,7 +66,7 @@ export class ArchiveUnderTest {
   }
 
   async lockstep(...args: string[]): Promise<{ code: number | string; output: string }> {
-    const command = this.#spawn(args);
+    const command = this.spawn(args);
     return { code: await command.ended, output: command.lines.join('\n') };
   }
 
@@ -81,8 +85,9 @@ export class ArchiveUnderTest {
     return this.#all.map(({ lines }) => `--- archive\n${lines.join('\n')}`).join('\n');
   }
 
-  #spawn(args: readonly string[]): ServerUnderTest {
-    const child = spawn(process.execPath, [MAIN, ...args], { env: this.#pair.environment });
+  spawn(args: readonly string[]): ServerUnderTest {
+    const [program, ...rest] = [...this.inside, process.execPath, MAIN, ...args];
+    const child = spawn(program, rest, { env: this.#pair.environment });
     const started = new ServerUnderTest('primary', child);
     this.#all.push(started);
     return started;

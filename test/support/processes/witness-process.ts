@@ -22,6 +22,8 @@ export class WitnessUnderTest {
   readonly #pair: PairUnderTest;
   /** Additional variables for its next start. */
   environment: NodeJS.ProcessEnv = {};
+  /** The start of its command line, for another machine. */
+  inside: readonly string[] = [];
   #process: ChildProcess | null = null;
 
   constructor(pair: PairUnderTest, port: number, host = '127.0.0.1') {
@@ -53,7 +55,7 @@ export class WitnessUnderTest {
   }
 
   async start(): Promise<void> {
-    const [program, ...args] = this.command;
+    const [program, ...args] = [...this.inside, ...this.command];
     this.#process = spawn(program, args, {
       stdio: ['ignore', 'ignore', 'inherit'],
       env: { ...process.env, ...this.environment },

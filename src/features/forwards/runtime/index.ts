@@ -5,3 +5,4 @@ export { forwardQueueName } from './flow-meter.ts';
 export { ForwardsPlugin } from './forwards-plugin.ts';
 export { boundsOf as forwardBoundsOf, ForwardManager, forwardQueues } from './forward-manager.ts';
 export { backlogOf, deadLetterOwnerOf } from './shown-queues.ts';
+export { forwardClientId } from './mqtt/broker-connection.ts';

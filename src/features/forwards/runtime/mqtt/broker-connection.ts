@@ -21,8 +21,10 @@ export const FORWARD_RECEIVE_MAX = 100;
 const PACKET_MAX = 32 * 1024 * 1024;
 
 /** The client ID of a forward, the same for both servers. `pair`: the label of the pair. */
-export const forwardClientId = ({ name, forward }: ForwardTarget, pair: string): string =>
-  forward.mqtt.clientId === '' ? `lockstep-${pair}-${name}` : forward.mqtt.clientId;
+export const forwardClientId = (
+  { name, forward }: Pick<ForwardTarget, 'name' | 'forward'>,
+  pair: string,
+): string => (forward.mqtt.clientId === '' ? `lockstep-${pair}-${name}` : forward.mqtt.clientId);
 
 export type BrokerConnectionDeps = RemoteStreamDeps &
   Readonly<{
