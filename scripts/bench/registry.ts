@@ -10,6 +10,7 @@ import { jms } from './benches/jms.ts';
 import { overload } from './benches/overload.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
+import { promotion } from './benches/promotion.ts';
 import { queueForward } from './benches/queue-forward.ts';
 import { slowDisk } from './benches/slow-disk.ts';
 import { slowLine } from './benches/slow-line.ts';
@@ -31,6 +32,7 @@ export const BENCHES: readonly Bench[] = [
   startup,
   queueBacklog,
   queueForward,
+  promotion,
   connections,
   crowd,
   trace,
