@@ -77,8 +77,12 @@ export async function trace(directory: string, query: TraceQuery, progress?: Pro
       waitsUntil = 0;
       continue;
     }
+    const newest = timelines.at(-1);
+    const isWhole = missing.every(({ timeline }) => timeline !== newest);
     return {
       ...found,
+      // A quiet pair writes no entries.
+      until: newest && isWhole ? Math.max(found.until ?? 0, newest.facts.complete.at) : found.until,
       isRunning,
       from: timelines[0]?.bases[0]?.at ?? null,
       properties: await readProperties(directory),

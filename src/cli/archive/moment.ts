@@ -10,13 +10,16 @@ const SHIFTS_MS = [3_600_000, 1_800_000];
 
 export function parseBefore(typed: string): NonNullable<Before> {
   const text = typed.trim().replaceAll(/\s+/g, ' ');
-  return /^\d{1,15}$/.test(text) ? { entry: Number(text) } : { time: parseTime(text, Date.now()) };
+  return /^\d{1,15}$/.test(text)
+    ? { entry: Number(text) }
+    : { time: parseTime(text, Date.now(), ', or the number of an entry') };
 }
 
 export const parseMoment = (typed: string): number =>
   parseTime(typed.trim().replaceAll(/\s+/g, ' '), Date.now());
 
-function parseTime(text: string, now: number): number {
+/** `otherForms`: what else the flag takes. */
+function parseTime(text: string, now: number, otherForms = ''): number {
   const { day, hour, minute = '00', second = '00', fraction = '', zone } = MOMENT.exec(text)?.groups ?? {};
   const offset = zone === undefined ? '' : offsetText(zone);
   const local = `${day ?? dateText(now).slice(0, 10)} ${(hour ?? '0').padStart(2, '0')}:${minute}:${second}`;
@@ -26,7 +29,7 @@ function parseTime(text: string, now: number): number {
   const isReal = !Number.isNaN(at) && asUtc.toISOString().slice(0, 10) === local.slice(0, 10);
   if (!isReal || (day ?? (zone === undefined ? hour : undefined)) === undefined)
     throw new InvalidArgumentError(
-      'Use a time such as "2027-01-05 14:03:07", 14:03 for today, or the number of an entry.',
+      `Use a time such as "2027-01-05 14:03:07", or 14:03 for today${otherForms}.`,
     );
   if (zone !== undefined) return at;
   if (dateText(at) !== local) throw new InvalidArgumentError('The clocks here have skipped that time.');

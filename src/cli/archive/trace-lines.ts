@@ -29,7 +29,9 @@ export function* traceLines(
     const places = new Set(
       message.events.flatMap(({ queue }) => (queue === undefined ? [] : placeText(queue))),
     );
-    for (const event of message.events) {
+    for (const [n, given] of message.events.entries()) {
+      const isRepeated = given.type === 'deadLetter' && given.why === message.events[n - 1]?.why;
+      const event = isRepeated ? { ...given, why: undefined } : given;
       const time = event.at === null ? '' : zonedText(event.at).slice(0, TIME_LENGTH);
       const abandoned = event.isAbandoned ? ' [in a history that the pair has abandoned]' : '';
       yield `${time.padEnd(TIME_LENGTH)}  ${visibleText(eventText(event, places.size > 1))}${abandoned}`;
@@ -100,7 +102,8 @@ function actorText({ kind, name, user, address, protocol }: NonNullable<TraceEve
 function eventText(event: TraceEvent, namesQueue: boolean): string {
   const { type, queue, to, by, why, xid, entry } = event;
   const who = (word: string): string => (by === undefined ? '' : ` ${word} ${actorText(by)}`);
-  const reason = why === undefined ? '' : `: ${why}`;
+  const reason =
+    why === undefined ? '' : `: ${type === 'rejected' ? why.replace(/^a client rejected it: /, '') : why}`;
   const where = namesQueue && queue !== undefined ? `${placeText(queue)}: ` : '';
   const side = queue === undefined ? 'its sending' : 'its acknowledgement';
   switch (type) {

@@ -113,7 +113,7 @@ export function storyOf(index: readonly IndexedEntries[], key: Key, doubts: read
   const last = rows.findLast(({ kind }) => kind !== 'madeFrom');
   if (last !== undefined && stays.size === 0 && ['sent', 'committed'].includes(last.kind))
     events.push({ type: 'unrouted', at: last.at, entry: last.entry });
-  for (const stay of stays.values()) events.push(...eventsOfStay(stay, doubts));
+  for (const stay of stays.values()) for (const event of eventsOfStay(stay, doubts)) events.push(event);
   const waiting = [...stays.values()].filter(({ end }) => end === null);
   const isOpen = waiting.length > 0 || last?.kind === 'prepared' || last?.kind === 'locked';
   const first = events.reduce((min, { entry }) => Math.min(min, entry), Infinity);
@@ -182,7 +182,7 @@ function readStays(
         const [cleared = null] = file.rowsOf('places', [key[0], key[1], ALL_NUMBERS]);
         if (cleared !== null) rows.push((stay.end = cleared));
       }
-      stay.rows.push(...rows);
+      stay.rows = stay.rows.concat(rows);
       for (const row of rows) if (SUCCESSORS.has(row.kind)) begin(row);
     }
   for (const stay of stays.values()) stay.isRead = true;
@@ -243,9 +243,11 @@ function eventsOfStay({ place: queue, rows, end }: Stay, doubts: readonly Doubt[
       case 'acknowledged':
         add(asNoted.by?.kind === 'forward' ? 'forwarded' : kind, asNoted);
         break;
+      case 'rolledBack':
+        if (previous?.kind !== 'unlocked') add(kind, asNoted);
+        break;
       case 'released':
       case 'rejected':
-      case 'rolledBack':
       case 'retried':
         add(kind, asNoted);
         break;

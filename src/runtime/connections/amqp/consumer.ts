@@ -324,6 +324,7 @@ export class Consumer extends JmsConsumer implements OutgoingHandler<Sent>, Host
     if (delivery.isSettled) return transaction.addSettled(addTo);
     transaction.addUnsettled({
       link,
+      unacked,
       addTo,
       committed: (isAccepted) => link.settle(delivery, isAccepted ? outcome : REQUEUED),
       reopen: () => link.reopen(delivery),

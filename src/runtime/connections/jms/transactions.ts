@@ -3,7 +3,13 @@
  * is rolled back immediately, and its commit is refused. Source: AMQP 1.0 §4.3, §4.4.
  */
 import { type Cancel, ByteWriter } from '../../../base/index.ts';
-import type { BranchTerms, Decision, Submission, SubmitOutcome } from '../../../core/broker/index.ts';
+import type {
+  BranchTerms,
+  Decision,
+  Submission,
+  SubmitOutcome,
+  UnackedDelivery,
+} from '../../../core/broker/index.ts';
 import type { Transaction, TransactionTerms } from '../destinations.ts';
 import type { ClientSession } from './client-session.ts';
 import {
@@ -39,6 +45,7 @@ export type ClientTransactionTerms = TransactionTerms & Readonly<{ isOfSession?:
 /** An outcome that the client has not settled. After a rollback, the client keeps the message. */
 export type UnsettledOutcome = Readonly<{
   link: object;
+  unacked: UnackedDelivery;
   addTo: (work: Transaction) => void;
   /** Settles the delivery when the commit has an outcome. */
   committed: (isAccepted: boolean) => void;
@@ -231,7 +238,9 @@ export class ClientTransaction {
 
   /** Can be repeated. `isFailure`: the program or its messages are the cause. */
   rollback(isFailure = this.#refusal?.isPermanent ?? true): void {
-    for (const outcome of this.#unsettled) if (!outcome.reopen()) outcome.addTo(this.#work);
+    for (const outcome of this.#unsettled)
+      if (outcome.reopen()) outcome.unacked.owner.note('rolledBack', outcome.unacked);
+      else outcome.addTo(this.#work);
     this.#work.rollback(isFailure && !this.session.lacksSpace, this.#refusal?.text);
     this.#work = this.#client.context.destinations().beginTransaction(this.#terms);
     this.#release();

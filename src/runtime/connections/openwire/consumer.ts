@@ -465,6 +465,7 @@ export class Consumer extends JmsConsumer {
     delivery.transaction = transaction;
     transaction.addUnsettled({
       link: this,
+      unacked,
       addTo: (work) => work.acknowledge(unacked),
       committed: (isAccepted) => {
         if (!isAccepted) return void reopen();

@@ -215,6 +215,7 @@ export class Subscription extends JmsConsumer {
     this.#count(delivery, -1);
     transaction.addUnsettled({
       link: this,
+      unacked: delivery.unacked,
       addTo: (work) => apply(outcome, delivery, work),
       committed: (isAccepted) => (isAccepted ? this.#forget(delivery) : void reopen()),
       reopen,
