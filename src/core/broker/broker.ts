@@ -107,7 +107,7 @@ export class Broker {
     this.#state.locals.bytesMax = localBytesMax;
   }
 
-  /** Null unless this server is active, and an archive wants its notes. */
+  /** Null unless an archive wants notes. Only the active server makes any. */
   get trail(): Trail | null {
     return this.#state.registry.dispatch.context.trail;
   }

@@ -1,4 +1,4 @@
-/** Gives the broker a trail while this server is active and an archive wants one, and sees that its notes get an entry. */
+/** Gives the broker a trail while an archive wants one, and sees that its notes get an entry. A claim may write entries without any client. */
 import type { Cancel } from '../../base/index.ts';
 import { Trail } from '../../core/broker/index.ts';
 import type { BrokerPlugin } from './broker-plugin.ts';
@@ -23,17 +23,17 @@ export class TrailKeeper implements BrokerPlugin {
   constructor(context: Context, settings: () => TrailSettings | null) {
     this.#context = context;
     this.#settings = settings;
+    this.update();
   }
 
   begin(): void {
     this.#isActive = true;
-    this.update();
   }
 
   /** Call this when the settings may have changed. */
   update(): void {
     const { broker, clock } = this.#context;
-    const settings = this.#isActive ? this.#settings() : null;
+    const settings = this.#settings();
     if (settings === null) return void (broker.trail = null);
     broker.trail ??= new Trail({
       wall: () => clock.wall(),
@@ -55,12 +55,11 @@ export class TrailKeeper implements BrokerPlugin {
     this.#isActive = false;
     this.#cancel?.();
     this.#cancel = null;
-    this.update();
   }
 
   /** A timer that is running is kept, because most notes get an entry anyway. */
   #schedule(isUrgent: boolean): void {
-    if (!isUrgent && this.#cancel !== null) return;
+    if (!this.#isActive || (!isUrgent && this.#cancel !== null)) return;
     this.#cancel?.();
     this.#cancel = this.#context.clock.after(isUrgent ? 0 : WAIT_MS, () => {
       this.#cancel = null;

@@ -78,6 +78,7 @@ export class ClaimWriter {
     this.#deps = deps;
     this.#settings = settings;
     this.#own = identity.storeId;
+    replica.broker.trail?.clear();
     this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
     this.#firstSeq = seq(journal.last.seq + 1);
     this.#required = requiredSet(settings.inSync, []);

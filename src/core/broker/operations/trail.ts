@@ -126,7 +126,15 @@ export class Trail {
     this.#endRun();
     records.u8(TAGS.end).varint(this.#lost);
     writeList(records, this.excluded, (pattern) => records.text(pattern));
-    appendTrail(entry, at, records.take());
+    appendTrail(entry, at, records.view());
+    this.clear();
+  }
+
+  /** Call this when a claim begins, because the positions and numbers of an earlier one may mean other messages now. */
+  clear(): void {
+    this.#records.take();
+    this.#ops.count = this.#run.count = 0;
+    this.#ops.actor = null;
     this.#actors.clear();
     this.#current.at = this.#lost = 0;
     this.#current.queue = NO_OP_ID;
