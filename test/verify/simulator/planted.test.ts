@@ -38,6 +38,9 @@ const BREAKS: Readonly<Partial<Record<PlantName, string>>> = {
   backoffIgnored: 'a failed message waits for its redelivery',
   moveInTwoSteps: 'a message is in exactly one queue until it is acknowledged or deleted',
   pauseForgotten: 'a paused queue delivers nothing',
+  releaseNotedAsAcknowledgement: 'each trace agrees with what the clients did',
+  deliveryNotNoted: 'each trace agrees with what the clients did',
+  outcomeNotNoted: 'each trace agrees with what the clients did',
   givesUpTooSoon: 'no message is given up while one store is whole',
   skipsFailedEntry: 'both stores are equal in the end',
   lateDiskFails: 'when a fault has passed, the pair is protected again without an operator',
@@ -63,6 +66,7 @@ const SHORT: readonly PlantName[] = [
     'givesUpTooSoon',
     'skipsFailedEntry',
     'preparedBeforeCommit',
+    'deliveryNotNoted',
   ],
 ];
 

@@ -4,6 +4,7 @@
  */
 import type { LogLine, ServerName } from '../../../base/index.ts';
 import type { Stamp } from '../../../core/pair/index.ts';
+import type { ClientActions } from '../clients/client-actions.ts';
 import type { WillClient } from '../clients/will-client.ts';
 import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
 import type { QueueCommandEvent } from '../clients/queue-operator.ts';
@@ -19,6 +20,8 @@ import type { ServerCore } from '../../../runtime/server/index.ts';
 export type CheckerView = Readonly<{
   pair: SimPair;
   traffic: SimTraffic;
+  /** Null if the servers write no trail. */
+  actions: ClientActions | null;
   willClients: readonly Pick<WillClient, 'wills'>[];
   /** The queues that the servers must have declared. */
   queues: readonly QueueLog[];

@@ -42,6 +42,7 @@ import { queueOneReader } from './queue-one-reader.ts';
 import { recoversUnattended } from './recovers-unattended.ts';
 import { rejoinPauses } from './rejoin-pauses.ts';
 import { retainedLast } from './retained-last.ts';
+import { tracesAgree } from './traces-agree.ts';
 import { truthfulTails } from './truthful-tails.ts';
 import { slowNotDead } from './slow-not-dead.ts';
 import { wholeStoreSuffices } from './whole-store-suffices.ts';
@@ -96,4 +97,5 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   slowNotDead(view),
   protectedIsTrue(view),
   equalStores(view),
+  tracesAgree(view),
 ];

@@ -6,6 +6,7 @@
 import { otherServer, type Cancel, type Clock, type ServerName } from '../../../base/index.ts';
 import type { ClientSocket, SimListener } from '../network/sim-listener.ts';
 import type { SimRandom } from '../time/sim-random.ts';
+import type { ClientActions } from './client-actions.ts';
 import {
   connect,
   disconnect,
@@ -59,6 +60,7 @@ export type SimClientDeps = Readonly<{
   isSilent?: () => boolean;
   /** True if it waits without a timeout for a server whose port is open. */
   isPatient?: boolean;
+  actions?: ClientActions | undefined;
 }>;
 
 /** How long it waits for an answer before it tries the other server. */
@@ -95,6 +97,8 @@ export class SimClient {
   #aliasMax = 0;
   /** MQTT 5: the number of QoS 1 and 2 messages on this connection that are not fully acknowledged. */
   readonly #unacked = new Set<number>();
+  /** For `actions`: the payloads by packet identifier. */
+  readonly #payloads = { sent: new Map<number, string>(), received: new Map<number, string>() };
   #isConnected = false;
   #shouldConnect = false;
   #lastReceivedAt = 0;
@@ -144,22 +148,26 @@ export class SimClient {
   }
 
   publish(publishing: SimPublish): void {
+    this.#noteFirst('sent', publishing);
     this.#socket?.send(publish(publishing, this.#level, this.#aliasOf(publishing.topic)));
   }
 
   acknowledge(packetId: number): void {
+    this.#noteAnswer('received', packetId, 'acknowledged');
     this.#unacked.delete(packetId);
     this.#socket?.send(puback(packetId));
   }
 
   /** Sends a PUBACK that reports an error. Only with MQTT 5. */
   refuse(packetId: number): void {
+    this.#noteAnswer('received', packetId, 'rejected');
     this.#unacked.delete(packetId);
     this.#socket?.send(puback(packetId, FAILURE));
   }
 
   /** PUBREC. */
   take(packetId: number): void {
+    this.#noteAnswer('received', packetId, 'acknowledged');
     this.#socket?.send(pubrec(packetId));
   }
 
@@ -213,14 +221,17 @@ export class SimClient {
         return this.#handlers.connected?.(packet.isPresent);
       case 'publish':
         this.#count(packet);
+        if (packet.qos > 0) this.#noteFirst('received', packet);
         return this.#handlers.delivered?.(packet);
       case 'puback':
         if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
         this.#checkReason(packet);
+        this.#noteAnswer('sent', packet.packetId, 'accepted');
         return this.#handlers.acknowledged?.(packet.packetId);
       case 'pubrec':
         if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
         this.#checkReason(packet);
+        this.#noteAnswer('sent', packet.packetId, 'accepted');
         return this.#handlers.onPubrec?.(packet.packetId);
       case 'pubrel':
         this.#checkReason(packet);
@@ -236,6 +247,24 @@ export class SimClient {
         if (!DISCONNECT_REASONS.has(packet.reason)) this.#checkReason(packet);
         return;
     }
+  }
+
+  #noteFirst(
+    action: 'sent' | 'received',
+    { packetId, payload }: Readonly<{ packetId: number; payload: string }>,
+  ): void {
+    if (this.#deps.actions === undefined) return;
+    this.#deps.actions.note(this.clientId, action, payload);
+    this.#payloads[action].set(packetId, payload);
+  }
+
+  #noteAnswer(
+    to: 'sent' | 'received',
+    packetId: number,
+    action: 'accepted' | 'acknowledged' | 'rejected',
+  ): void {
+    const payload = this.#payloads[to].get(packetId);
+    if (payload !== undefined) this.#deps.actions?.note(this.clientId, action, payload);
   }
 
   /** Source: MQTT5-3.3.4-9. */

@@ -27,6 +27,7 @@ export type JmsMessage = {
 export type JmsCopy = {
   readonly message: JmsMessage;
   readonly text: string;
+  readonly sender: string;
   /** A consumer has seen it, or a queue had it in the end. */
   isStored: boolean;
 };
@@ -95,8 +96,8 @@ export class JmsLog {
     return message;
   }
 
-  addCopy(message: JmsMessage): JmsCopy {
-    const copy = { message, text: `${message.id}/${message.copies.length + 1}`, isStored: false };
+  addCopy(message: JmsMessage, sender: string): JmsCopy {
+    const copy = { message, sender, text: `${message.id}/${message.copies.length + 1}`, isStored: false };
     message.copies.push(copy);
     this.#copies.set(copy.text, copy);
     return copy;

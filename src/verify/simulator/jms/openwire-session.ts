@@ -99,7 +99,7 @@ export class OpenWireSession {
     const { clientId, log } = this.#deps;
     this.unanswered += 1;
     this.connection.request(
-      () => this.#encode(log.addCopy(message), null),
+      () => this.#encode(log.addCopy(message, clientId), null),
       (refusal) => {
         this.unanswered -= 1;
         if (refusal === null) log.wasAccepted(message);
@@ -112,7 +112,7 @@ export class OpenWireSession {
 
   sendInTransaction(message: JmsMessage): void {
     const { id, logged } = this.#begin();
-    const copy = this.#deps.log.addCopy(message);
+    const copy = this.#deps.log.addCopy(message, this.#deps.clientId);
     logged.copies.push(copy);
     this.#track(this.#encode(copy, id));
   }
@@ -144,7 +144,7 @@ export class OpenWireSession {
     joined?: () => JmsMessage,
   ): void {
     const send = ({ id }: OpenWireConnection): Request | null => {
-      const copy = joined && this.#deps.log.addCopy(joined());
+      const copy = joined && this.#deps.log.addCopy(joined(), this.#deps.clientId);
       if (copy) logged.copies.push(copy);
       return copy ? this.#encode(copy, transactionId, id) : null;
     };

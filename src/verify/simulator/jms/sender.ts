@@ -27,7 +27,11 @@ export class JmsSender {
     if (this.#attached === null) return;
     const { session, link } = this.#attached;
     const { client, clientId, log, random } = session;
-    const bytes = encodeJmsMessage(log.addCopy(message).text, { duplicateId: null, ...message }, random);
+    const bytes = encodeJmsMessage(
+      log.addCopy(message, clientId).text,
+      { duplicateId: null, ...message },
+      random,
+    );
     client.send(link, bytes, (outcome) => {
       this.#unsettled.delete(message);
       if (outcome?.type === 'accepted') {

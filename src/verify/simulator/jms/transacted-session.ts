@@ -43,9 +43,9 @@ export class TransactedSession {
 
   /** Does not wait for the outcome. `duplicateId`: the value of `_AMQ_DUPL_ID`. */
   send(message: JmsMessage, duplicateId: string | null): void {
-    const { client, log, random } = this.#session;
+    const { client, clientId, log, random } = this.#session;
     const { id, transaction } = this.#current();
-    const copy = log.addCopy(message);
+    const copy = log.addCopy(message, clientId);
     transaction.copies.push(copy);
     client.send(
       this.#link,

@@ -9,6 +9,7 @@ import { DEAD_ORDERS, ORDERS, PARKED, type Order, type OrderLog } from './order-
 import { ordersIn } from './order-places.ts';
 
 const RETRY_MS = 500;
+export const OPERATOR = 'ann';
 
 export class OrderOperator {
   readonly #pair: SimPair;
@@ -34,10 +35,13 @@ export class OrderOperator {
     const chosen = view === null ? [] : ordersIn(this.#log, view).filter(({ order }) => isChosen(order));
     if (server === null || chosen.length === 0) return;
     for (const { order } of chosen) order[to === null ? 'mayBeDeleted' : 'mayBeMoved'] = true;
-    const task = server.queueMessages.change(to === null ? { type: 'delete' } : { type: 'move', to }, {
-      queue,
-      numbers: chosen.map(({ number }) => number),
-    });
+    const { queueMessages, broker } = server;
+    // It names the operator for the trail.
+    const tally = broker.trail
+      ? queueMessages.startTally({ order: 'queue', why: '', by: OPERATOR })
+      : undefined;
+    const choice = { queue, numbers: chosen.map(({ number }) => number) };
+    const task = queueMessages.change(to === null ? { type: 'delete' } : { type: 'move', to }, choice, tally);
     this.#log.count('commands without an answer');
     while (!task.isDone) await task.step();
     if (task.obstacle === 'interrupted') return;

@@ -25,6 +25,7 @@ import type { FaultScenario } from './scenario.ts';
 import * as scenarios from './scenarios.ts';
 import * as store from './store.ts';
 import * as time from './time.ts';
+import { TRAIL_BUGS } from './trail.ts';
 import * as witness from './witness.ts';
 import { XA_BUGS } from './xa.ts';
 
@@ -61,6 +62,8 @@ export type PlantedBug = Readonly<{
   hasRot?: boolean;
   /** True if the bug needs an operation that throws. */
   hasHalt?: boolean;
+  /** True if the bug needs a trail. */
+  hasTrail?: boolean;
 }>;
 
 export const PLANTED = {
@@ -288,6 +291,7 @@ export const PLANTED = {
   },
   ...QUEUE_FORWARD_BUGS,
   ...XA_BUGS,
+  ...TRAIL_BUGS,
   purgeForgetsFilters: {
     description: 'a purged queue no longer gets the messages of its topics (core/broker/declared-queues.ts)',
     plant: queues.purgeForgetsFilters,

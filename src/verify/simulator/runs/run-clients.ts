@@ -1,5 +1,6 @@
 /** Draws the clients of a run: publishers, consumers, readers of queues, JMS programs, and the destinations of forwards. */
 import { LATE, LATECOMER } from '../checkers/index.ts';
+import { ClientActions } from '../clients/client-actions.ts';
 import { SimConsumer } from '../clients/consumer.ts';
 import { WillClient } from '../clients/will-client.ts';
 import { SimPublisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
@@ -66,6 +67,8 @@ type RunClientsDeps = Readonly<{
 
 export class RunClients {
   readonly traffic: SimTraffic;
+  /** Null if the servers write no trail in this run. */
+  readonly actions: ClientActions | null;
   readonly publishers: SimPublisher[] = [];
   readonly consumers: SimConsumer[] = [];
   readonly willClients: WillClient[] = [];
@@ -93,6 +96,7 @@ export class RunClients {
     const { queueRandom, operatorRandom, forwards, jms } = deps.plan;
     this.#deps = deps;
     this.#random = deps.random;
+    this.actions = deps.plan.hasTrail ? new ClientActions() : null;
     this.traffic = new SimTraffic({
       note: (text) => deps.trace.addToHash(text),
       received: deps.onReceived,
@@ -301,6 +305,7 @@ export class RunClients {
       random: new SimRandom(random.below(2 ** 32)),
       ports: { primary: primary.port, secondary: secondary.port },
       isSilent: () => this.areSilent,
+      actions: this.actions ?? undefined,
     };
   }
 }

@@ -35,6 +35,8 @@ const WITNESS_PART = 0.25;
 const LASTING_PART = 0.5;
 const ROT_PART = 0.3;
 const HALT_PART = 0.15;
+/** Fraction of runs in which the servers write a trail. */
+const TRAIL_PART = 0.3;
 
 /** What the caller can choose instead of the seed. */
 export type RunChoices = Readonly<{
@@ -46,6 +48,8 @@ export type RunChoices = Readonly<{
   hasRot: boolean | null;
   /** True: an operation throws after the random faults. */
   hasHalt: boolean | null;
+  /** True: the servers write a trail, as for an archive, and the traces are checked. */
+  hasTrail: boolean | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
   /** True to add an operator who manages a queue; null to let the seed decide. */
@@ -71,6 +75,7 @@ export const BY_SEED: RunChoices = {
   lasting: null,
   hasRot: null,
   hasHalt: null,
+  hasTrail: null,
   hasQueues: null,
   hasOperator: null,
   hasJms: null,
@@ -106,6 +111,7 @@ export type RunPlan = Readonly<{
   rotRandom: SimRandom | null;
   /** Null if no operation throws. */
   haltRandom: SimRandom | null;
+  hasTrail: boolean;
 }>;
 
 /** `random`: the run's main random numbers. Only the settings use them. */
@@ -126,6 +132,7 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
     lasting: drawLasting(seed, lock, choices),
     rotRandom: drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? byDefault),
     haltRandom: drawPart(seed + 0x4a17, HALT_PART, choices.hasHalt ?? byDefault),
+    hasTrail: drawPart(seed + 0x7a11, TRAIL_PART, choices.hasTrail ?? byDefault) !== null,
   };
 }
 

@@ -83,6 +83,7 @@ export const NO_EXTRAS = {
   lasting: 'none',
   hasRot: false,
   hasHalt: false,
+  hasTrail: false,
 } as const;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
@@ -125,6 +126,7 @@ class Simulation {
       ...settings,
       leavesSlowDisk: new SimRandom(seed + 0xd15c).chance(0.5),
       lock,
+      trail: () => (this.#plan.hasTrail ? { excluded: [] } : null),
       amqp: jms?.amqp ?? null,
       queues: [
         ...(queueRandom === null ? [] : SIM_QUEUES),
@@ -175,6 +177,7 @@ class Simulation {
     this.#monitor.checkers = allCheckers({
       pair: this.#pair,
       traffic: this.#clients.traffic,
+      actions: this.#clients.actions,
       willClients: this.#clients.willClients,
       queues: this.#clients.queues,
       upgrade: this.#upgrade,
