@@ -1,5 +1,12 @@
 /** The archive: a process that keeps base backups and all committed entries of a pair, and what commands do with them. */
-export { readTimelines, requireArchive, requireSpace, sizeOf, type Timeline } from './directory.ts';
+export {
+  readTimelines,
+  requireArchive,
+  requireSpace,
+  sizeOf,
+  UNFINISHED,
+  type Timeline,
+} from './directory.ts';
 export { archiveError } from './errors.ts';
 export { followArchive, liveProgress, lookAtServers, obedienceOf, type Sighting } from './first-site.ts';
 export { messageRate } from './message-rate.ts';
@@ -22,3 +29,5 @@ export { writeBackupAt, type WrittenBackup } from './write-backup.ts';
 export { lastIndexed, missingIn } from './trace/coverage.ts';
 export type { TracedMessage } from './trace/search.ts';
 export { trace, type TraceReport } from './trace/trace.ts';
+export { withReplay, type Period, type Replay } from './replay/find-removed.ts';
+export { withLostMessages } from './replay/lost-messages.ts';

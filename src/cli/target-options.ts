@@ -79,7 +79,7 @@ function missingServerText(command: Command): string {
   return cliErrors.LS_CLI_WHICH(name, unreadableServerEnv(process.env), isFirstMissing);
 }
 
-function own(): ServerName | undefined {
+export function own(): ServerName | undefined {
   const name = process.env['LOCKSTEP_SERVER'];
   return name === 'primary' || name === 'secondary' ? name : undefined;
 }

@@ -126,7 +126,16 @@ test.runIf(isRoot).each([
     await expect.poll(status, { timeout: 60_000 }).toMatchObject({ isFinal: true, hasGap: bytes > 0 });
     if (bytes === 0)
       expect(SERVERS.flatMap((name) => first.server(name).states())).toEqual(['WAITING', 'WAITING']);
-    // REPLAY
+    const target = ['--on', 'primary', ...second.settings('primary').flatMap((set) => ['--set', set])];
+    // The archive's machine reaches the second site.
+    for (const output of [/were published again/, /nothing left to publish/])
+      expect(await archive.run('replay', '--lost', '--yes', ...target)).toMatchObject({
+        code: 0,
+        output: expect.stringMatching(output),
+      });
+    const recovered = await bodiesIn(second, 'orders');
+    expect(without(acknowledged(), consumed, recovered)).toEqual([]);
+    expect(new Set(recovered).size).toBe(recovered.length);
   },
   600_000,
 );

@@ -60,7 +60,7 @@ const API_COMMANDS = [
   ],
   ...['user', 'group', 'rule', 'access', 'operator', 'directory'],
   ...['apply', 'profiles set', 'switchover', 'stop', 'restart', 'reload', 'force-active', 'quarantine'],
-  'unretire',
+  ...['unretire', 'archive replay'],
 ];
 
 /** `words`: a command line, or the name of a command. */

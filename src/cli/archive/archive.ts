@@ -5,13 +5,14 @@ import { parseQuantity, SIZE_UNITS } from '../../base/index.ts';
 import { platform } from '../../io/platform/index.ts';
 import { withConditions } from '../messages/condition-flags.ts';
 import { parseCount } from '../queues/message-choice.ts';
-import { withProfile, type TargetOptions } from '../target-options.ts';
+import { parseServerName, withProfile, type TargetOptions } from '../target-options.ts';
 import { parseCertainTimeSpan } from '../terminal/duration.ts';
 import { payloadFormatOption } from '../terminal/message-lines.ts';
 import type { BackupOptions } from './backup.ts';
 import { parseBefore, parseMoment } from './moment.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { RetireOptions } from './retire.ts';
+import type { ReplayOptions } from './replay.ts';
 import type { ServeOptions } from './serve-archive.ts';
 import type { TraceOptions } from './trace.ts';
 
@@ -84,6 +85,7 @@ export function addArchiveCommand(program: Command): void {
       (await import('./trace.ts')).showTrace(id, options, (why) => command.error(`error: ${why}`)),
     );
   addSecondSiteCommands(group);
+  addReplay(group);
   withDirectory(group.command('verify'))
     .description('read the whole archive, and test a restore from each base backup to the next')
     .action(async (options: DirectoryOption) => (await import('./verify.ts')).verifyArchive(options));
@@ -138,6 +140,51 @@ function parseReason(typed: string): string {
   if (why === '' || why.length > REASON_MAX)
     throw new InvalidArgumentError(`Give a reason of at most ${REASON_MAX} characters.`);
   return why;
+}
+
+function addReplay(group: Command): void {
+  const choices = ['since', 'until', 'purgedAt', 'timeline', 'to', 'output', 'newIds', 'sameIds', 'again'];
+  const conditions = ['id', 'selector', 'text', 'anywhere', 'olderThan', 'newerThan'];
+  withConditions(withProfile(withDirectory(group.command('replay'))))
+    .description('put messages that were consumed or purged back into a queue; it only adds')
+    .argument('[queue]', 'the queue that they were in')
+    .option('--since <moment>', 'only messages that entered at or after this time or entry', parseBefore)
+    .option('--until <moment>', 'only messages that entered before this time or entry', parseBefore)
+    .addOption(
+      new Option('--purged-at <entry>', 'the messages of one purge, as `lockstep queue purge` has printed it')
+        .argParser(parseEntries)
+        .conflicts(['since', 'until']),
+    )
+    .addOption(
+      new Option('--lost', 'after a promotion: send the second site what only the first one had').conflicts([
+        ...choices,
+        ...conditions,
+      ]),
+    )
+    .option('--timeline <number>', 'use only this timeline', parseTimeline)
+    .option('--to <queue>', 'add them to this queue instead')
+    .addOption(
+      new Option('--output <file>', 'only write them to a file, for `lockstep queue import`').conflicts('to'),
+    )
+    .addOption(new Option('--new-ids', 'give JMS and AMQP messages new message IDs').conflicts('sameIds'))
+    .option('--same-ids', "keep the message IDs, also those of ActiveMQ's client")
+    .option('--again', 'also add the messages that the same replay has added before')
+    .option('--yes', 'add them without asking')
+    .option('--on <server>', 'whose profile to read, if this machine has one', parseServerName)
+    .action(async (queue: string | undefined, options: ReplayOptions) =>
+      options.lost === true
+        ? (await import('./replay-lost.ts')).replayLost(queue, options)
+        : (await import('./replay.ts')).replayMessages(queue, options),
+    );
+}
+
+function parseEntries(typed: string): Readonly<{ first: number; last: number }> {
+  const [, first, last = first] = /^\s*(\d{1,15})(?:\s*[-–]\s*(\d{1,15}))?\s*$/.exec(typed) ?? [];
+  if (first === undefined || Number(last) < Number(first))
+    throw new InvalidArgumentError(
+      'Use the number of an entry, or two as in 90211-90215. lockstep log --orders shows them.',
+    );
+  return { first: Number(first), last: Number(last) };
 }
 
 const withDirectory = (command: Command): Command =>

@@ -3,10 +3,11 @@ import { createReadStream } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { deadLetterQueueOf, sourceQueueOf, countWithNoun, errorCode, errorText } from '../../base/index.ts';
+import type { Servers } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { reportStop, runTask, atLeast, type Progress } from '../messages/message-task.ts';
+import { reportStop, runTask, atLeast, type Progress, type TaskStart } from '../messages/message-task.ts';
 import { ownServerCommand } from '../target-options.ts';
 import { outputEnd } from '../terminal/output-end.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
@@ -17,7 +18,8 @@ import { type QueueFlags } from './queue-requests.ts';
 
 type ExportFlags = ChoiceFlags & Readonly<{ file?: string }>;
 type ImportFlags = QueueFlags & Readonly<{ again: boolean; expiry: boolean; deadLetters: boolean }>;
-type Export = (write: (text: string) => Promise<void>) => Promise<Progress | null>;
+type Export<T = Progress> = (write: (text: string | Buffer) => Promise<void>) => Promise<T | null>;
+type ImportStart = Extract<TaskStart, { type: 'import' }>;
 
 /** Small enough for the time that a request may take on a slow line. */
 const PIECE_BYTES = 256 * 1024;
@@ -61,15 +63,19 @@ async function exportMessages(name: string, numbers: number[], flags: ExportFlag
 }
 
 function toStandardOutput(run: Export): Promise<Progress | null> {
-  const write = (text: string): Promise<void> =>
+  const write = (text: string | Buffer): Promise<void> =>
     new Promise(
-      (resolve) => void process.stdout.write(jsonForOutput(text), (error) => (error ? undefined : resolve())),
+      (resolve) =>
+        void process.stdout.write(jsonForOutput(text.toString()), (error) => (error ? undefined : resolve())),
     );
   return Promise.race([outputEnd().then(() => null), run(write)]);
 }
 
 /** The file appears only when it is complete and on disk, because the operator may then purge the queue. */
-async function toFile(path: string, run: Export): Promise<Progress | null> {
+export async function toFile<T extends Pick<Progress, 'stopped'>>(
+  path: string,
+  run: Export<T>,
+): Promise<T | null> {
   const fail = (error: unknown): never => {
     const why = errorCode(error) === 'ENOENT' ? 'its directory does not exist' : errorText(error);
     throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(path, why), exitCode('refused'));
@@ -110,18 +116,29 @@ async function importMessages(name: string, path: string, flags: ImportFlags): P
       );
     }
   };
+  const queue = flags.deadLetters ? deadLetterQueueOf(sourceQueueOf(name)) : name;
+  const start = { type: 'import', name: queue, again: flags.again, removesExpiry: !flags.expiry } as const;
+  await runImport(servers, start, nextPiece).finally(() => input.destroy());
+}
+
+/** Imports the pieces of a file, and prints the result. */
+export async function runImport(
+  servers: Servers,
+  start: ImportStart,
+  nextPiece: () => Promise<Buffer | undefined>,
+): Promise<void> {
   // A file that can't be read starts no task.
   const first = await nextPiece();
   const read = async (offset: number) => {
     const piece = offset === 0 ? first : await nextPiece();
     return { offset, data: piece?.toString('base64') ?? '', isLast: piece === undefined };
   };
-  const queue = flags.deadLetters ? deadLetterQueueOf(sourceQueueOf(name)) : name;
-  const start = { type: 'import', name: queue, again: flags.again, removesExpiry: !flags.expiry } as const;
-  const last = await runTask(servers, start, { read }).finally(() => input.destroy());
+  const last = await runTask(servers, start, { read });
   if (last === null) return;
   const { messages, skipped = 0, expired = 0, stopped } = last;
-  console.log(`imported ${atLeast(last)}${countWithNoun(messages, 'message')} into ${quoteClientId(queue)}`);
+  console.log(
+    `imported ${atLeast(last)}${countWithNoun(messages, 'message')} into ${quoteClientId(start.name)}`,
+  );
   if (stopped?.code === 'LS_IMPORT_POSITION') return reportStop(last, '');
   if (skipped > 0)
     console.log(
@@ -133,6 +150,6 @@ async function importMessages(name: string, path: string, flags: ImportFlags): P
     );
   reportStop(
     last,
-    `To continue without duplicates, ${stopped?.code === 'LS_IMPORT_LINE' ? 'correct or remove that line, and ' : ''}run the command again${flags.again && messages > 0 ? ' without --again' : ''}.`,
+    `To continue without duplicates, ${stopped?.code === 'LS_IMPORT_LINE' ? 'correct or remove that line, and ' : ''}run the command again${start.again === true && messages > 0 ? ' without --again' : ''}.`,
   );
 }

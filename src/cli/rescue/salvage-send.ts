@@ -3,20 +3,21 @@
  * remembers which ones it has published; see server/api/salvage.ts.
  */
 import { bytesText, pluralText } from '../../base/index.ts';
-import type { Profile } from '../../profile/index.ts';
-import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
-import { sendToActive, readFromActive } from '../access/active-server.ts';
+import { isLaterOp, type SalvagedMessage, type SalvageSummary } from '../../rescue/index.ts';
+import { sendToActive, readFromActive, type Servers } from '../access/active-server.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { currentOperator, clientsOf, type ResponseOf, type BodyOf } from '../target-options.ts';
+import { currentOperator, type ResponseOf, type BodyOf } from '../target-options.ts';
 
 /** Limits of one request, whose messages share a journal entry. */
 const [MESSAGES_MAX, BYTES_MAX] = [50, 256 * 1024] as const;
 
 export type SalvageRequest = Readonly<{
-  source: SalvageSource;
-  root: string;
+  /** Passes on the messages in the order of publication. It is called twice. */
+  read: (
+    take: (batch: readonly SalvagedMessage[]) => Promise<void>,
+  ) => Promise<Pick<SalvageSummary, 'unreadable' | 'xaCommits'>>;
   /** Null publishes each message to its own topic. */
   below: string | null;
   /** Also publishes the messages of an operation that a server could not apply. */
@@ -28,8 +29,8 @@ export type SalvageRequest = Readonly<{
 
 /** Returns true if no message is left to publish. */
 export async function republishSalvaged(
-  profile: Profile,
-  { source, root, below, withFailed, withInDoubt, isConfirmed }: SalvageRequest,
+  servers: Servers,
+  { read, below, withFailed, withInDoubt, isConfirmed }: SalvageRequest,
 ): Promise<boolean> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
@@ -39,7 +40,7 @@ export async function republishSalvaged(
       const { claimId } = message;
       const done =
         progress.get(claimId) ??
-        (await readFromActive(clientsOf(profile), (client) => client.get('/salvage', { claimId })));
+        (await readFromActive(servers, (client) => client.get('/salvage', { claimId })));
       progress.set(claimId, done);
       if (isUnpublished(message, done)) pending.push(asAccepted(message, below === null ? done : {}));
     }
@@ -50,7 +51,7 @@ export async function republishSalvaged(
   const isLeftOut = ({ hasFailed, isInDoubt }: SalvagedMessage): boolean =>
     (hasFailed === true && !withFailed) || (isInDoubt === true && !withInDoubt);
   const count = { messages: 0, bytes: 0, before: 0, expired: 0, failed: 0, inDoubt: 0 };
-  const { unreadable, xaCommits } = await salvageMessages(source, root, async (batch) => {
+  const { unreadable, xaCommits } = await read(async (batch) => {
     const pending = await unpublished(batch);
     count.before += batch.length - pending.length;
     for (const message of pending) {
@@ -91,8 +92,8 @@ export async function republishSalvaged(
     { flag: '--yes', isConfirmed },
   );
 
-  const sender = new SalvageSender(profile, below);
-  await salvageMessages(source, root, async (batch) => {
+  const sender = new SalvageSender(servers, below);
+  await read(async (batch) => {
     for (const message of await unpublished(batch))
       if (!hasExpired(message) && !isLeftOut(message)) await sender.add(message);
   });
@@ -135,7 +136,7 @@ const isUnpublished = ({ place }: SalvagedMessage, { through, missed }: Progress
 
 /** Sends the messages of one claim in batches. */
 class SalvageSender {
-  readonly #profile: Profile;
+  readonly #servers: Servers;
   readonly #below: string | null;
   #claimId: string | null = null;
   #messages: BodyOf<'POST /salvage'>['messages'] = [];
@@ -144,8 +145,8 @@ class SalvageSender {
   refused = 0;
   duplicates = 0;
 
-  constructor(profile: Profile, below: string | null) {
-    this.#profile = profile;
+  constructor(servers: Servers, below: string | null) {
+    this.#servers = servers;
     this.#below = below;
   }
 
@@ -182,7 +183,7 @@ class SalvageSender {
     const messages = this.#messages;
     this.#messages = [];
     this.#bytes = 0;
-    const report = await sendToActive(clientsOf(this.#profile), (client) =>
+    const report = await sendToActive(this.#servers, (client) =>
       client.post('/salvage', { claimId, messages, endedBy }),
     );
     if (report.kind !== 'done')

@@ -18,7 +18,7 @@ import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { republishSalvaged, xaCommitLines } from './salvage-send.ts';
+import { republishSalvaged, xaCommitLines, type SalvageRequest } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './salvage-items.ts';
 import { serverCommand, profileOf, clientsOf, type BodyOf, type TargetOptions } from '../target-options.ts';
 import { refuseCopy } from '../copied-profile.ts';
@@ -83,15 +83,14 @@ export function addSalvageCommand(program: Command): void {
       const { root, items } = await salvageItemsOf(server, options);
       const source = itemByNumber(items, number);
       const profile = await profileOf(server, options, 'look');
-      const request = {
-        source,
-        root,
+      const request: SalvageRequest = {
+        read: (take) => salvageMessages(source, root, take),
         below: options.to ?? null,
         withFailed: options.withFailed,
         withInDoubt: options.withInDoubt,
         isConfirmed: options.yes,
       };
-      if (!(await republishSalvaged(profile, request))) process.exitCode = exitCode('refused');
+      if (!(await republishSalvaged(clientsOf(profile), request))) process.exitCode = exitCode('refused');
       else if (source.awaitsDecision)
         await recordDecision(profile, { id: source.id, decision: 'sent' }, source);
     });

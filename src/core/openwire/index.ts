@@ -19,6 +19,7 @@ export {
   fromOpenWire,
   idText,
   markIn,
+  isOpenWireId,
   isSameMessage,
   readable,
   toOpenWire,

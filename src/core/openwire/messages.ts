@@ -248,3 +248,6 @@ function contentOf(type: JmsMessage['type'], body: JmsMessage['body']): Pieces |
       ? encodeStream(body.value)
       : null;
 }
+
+/** Returns true if a consumer gets this ID in the form by which ActiveMQ's client looks for duplicates. */
+export const isOpenWireId = (id: string): boolean => OWN_ID.test(id);

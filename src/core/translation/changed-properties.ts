@@ -13,15 +13,22 @@ import { writtenText } from './addresses.ts';
 import { ORIGIN_ANNOTATION, originIn } from './from-jms.ts';
 import { nextBytes, withoutAnnotation } from './to-amqp.ts';
 
-/** The positions of user-id, to and absolute-expiry-time. Source: AMQP 1.0 §3.2.4. */
+/** The positions of user-id, message-id, to and absolute-expiry-time. Source: AMQP 1.0 §3.2.4. */
 export const USER_FIELD = 1;
-const [TO_FIELD, EXPIRY_FIELD] = [2, 8] as const;
+const [ID_FIELD, TO_FIELD, EXPIRY_FIELD] = [0, 2, 8] as const;
 
 /** Removes the expiry of a message. JMS libraries check its absolute-expiry-time themselves, so that goes too. */
 export function withoutExpiry(content: MessageContent): MessageContent {
   const { header, payload } = content;
   const changed = header && unlessMalformed(() => withField(new AmqpMessage(payload), EXPIRY_FIELD, null));
   return { ...content, payload: changed ?? payload, expiresAt: null };
+}
+
+/** An MQTT message stays as it is, because its ID comes from its place in the journal. */
+export function withMessageId(content: MessageContent, id: string): MessageContent {
+  const { header, payload } = content;
+  const changed = header && unlessMalformed(() => withField(new AmqpMessage(payload), ID_FIELD, id));
+  return { ...content, payload: changed ?? payload };
 }
 
 /** Sets the address by which a link without a target routes the message. */

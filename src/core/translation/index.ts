@@ -33,6 +33,7 @@ export { bodyIncludes, toMqtt } from './to-mqtt.ts';
 export {
   originalQueueOf,
   withOriginalTopic,
+  withMessageId,
   withoutExpiry,
   withoutUserId,
   withQueue,

@@ -20,12 +20,12 @@ export {
   type QueueOptions,
   type QueuePatterns,
 } from './options.ts';
-export { sizeOf } from './messages/batch.ts';
+export { leaving, sizeOf } from './messages/batch.ts';
 export { type ChangeAction, type MessageChange } from './messages/message-change.ts';
 export { MessageMatcher, type MessageConditions } from './messages/message-conditions.ts';
-export { type ImportObstacle } from './messages/message-import.ts';
+export { isReplayNote, type ImportObstacle } from './messages/message-import.ts';
 export { type MessageSearch, queueIdOf, STEP_MS, type MessageChoice } from './messages/message-search.ts';
-export { type MessageTally } from './messages/message-tally.ts';
+export { TALLY_NOTES, type MessageTally } from './messages/message-tally.ts';
 export { QueueMessages } from './messages/queue-messages.ts';
 export { DestinationManager } from './destination-manager.ts';
 export { DispatchTimer } from './dispatch-timer.ts';

@@ -103,6 +103,10 @@ export const queueResultSchema = resultSchema({
       'Number of messages that were returned or deleted. For `create`, `set`, `pause` and `resume`: that the queue has.',
     ),
   isFull: z.boolean().describe('True if some dead letters were not returned, because the queue is full.'),
+  undo: z
+    .string()
+    .optional()
+    .describe('After a purge, if the pair has an archive: the command that undoes it.'),
   task: taskIdSchema,
   missing: missingNumbersSchema,
   ...heldShape,

@@ -5,7 +5,7 @@
 import { requireMemory } from './require-memory.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { BACKOFF_KEYS, LIMITS, required, topicStyleIn } from '../../base/index.ts';
+import { BACKOFF_KEYS, LIMITS, required, shellQuote, topicStyleIn } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -20,6 +20,7 @@ import {
   type MessageTally,
 } from '../../runtime/queues/index.ts';
 import { namesDeadLetterQueue } from '../../runtime/queues/options.ts';
+import { hasArchive } from '../adapters.ts';
 import { commit, commitExclusive, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { queueApiErrors } from '../errors.ts';
@@ -77,10 +78,19 @@ export const queueCommandEndpoint = endpoint({
           entry: auditEntry(body),
           uses: uses(body),
           begin: (tally): CommandWork<QueueResult> | ApiRefusal => {
-            if (body.type === 'purge' && body.deadLetters === true && hasSharedDeadLetters(server, body.name))
-              return changeDeadLetters(server, 'discard', { queue: body.name }, tally);
-            if (body.type !== 'return' && body.type !== 'discard')
-              return { next: () => inOrder(() => removeAll(server, body, tally)) };
+            if (
+              body.type === 'purge' &&
+              body.deadLetters === true &&
+              hasSharedDeadLetters(server, body.name)
+            ) {
+              const work = changeDeadLetters(server, 'discard', { queue: body.name }, tally);
+              return 'kind' in work ? work : withUndo(server, deadLetterQueueOf(body.name), tally, work);
+            }
+            if (body.type !== 'return' && body.type !== 'discard') {
+              const work = { next: () => inOrder(() => removeAll(server, body, tally)) };
+              const purged = body.type === 'purge' ? purgedQueueOf(server, body) : null;
+              return purged === null ? work : withUndo(server, purged, tally, work);
+            }
             if (sharedQueue(server, body.name) === null) return unknown(body.name);
             return changeDeadLetters(
               server,
@@ -99,6 +109,26 @@ export const queueCommandEndpoint = endpoint({
 const hasSharedDeadLetters = (server: ServerContext, name: string): boolean =>
   sharedQueue(server, name) !== null &&
   server.broker.queues.deadLetterQueues.locate(deadLetterQueueOf(name)).isOwn !== undefined;
+
+/** With an archive, it adds the command that puts the messages back to the result. */
+const withUndo = (
+  { profile }: ServerContext,
+  queue: string,
+  tally: MessageTally,
+  work: CommandWork<QueueResult>,
+): CommandWork<QueueResult> => ({
+  ...work,
+  next: async () => {
+    const result = await work.next();
+    const { entries } = tally;
+    if (result?.kind !== 'done' || entries === null || !hasArchive(profile)) return result;
+    const name = `${queue.startsWith('-') ? '-- ' : ''}${shellQuote(queue)}`;
+    return { ...result, undo: `lockstep archive replay --purged-at ${entries} ${name}` };
+  },
+});
+
+const purgedQueueOf = ({ broker }: ServerContext, { name, deadLetters }: Purge): string | null =>
+  deadLetters === true ? broker.queues.deadLetterQueues.ownOf(name) : name;
 
 const isRemoval = (body: QueueCommand): body is Removal =>
   !['create', 'set', 'pause', 'resume'].includes(body.type);
@@ -256,7 +286,7 @@ async function pause(server: ServerContext, found: DeclaredQueueView, body: Paus
 }
 
 async function purge(server: ServerContext, body: Purge, tally: MessageTally): Promise<QueueResult> {
-  const name = body.deadLetters === true ? server.broker.queues.deadLetterQueues.ownOf(body.name) : body.name;
+  const name = purgedQueueOf(server, body);
   if (name === null) return doneResult({ messages: 0, isFull: false });
   forgetDuplicateIds(server, name);
   const outcome = await commitExclusive(server, () => {

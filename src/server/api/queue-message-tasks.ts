@@ -130,6 +130,7 @@ export function importTask(
   const { name: queue, again = false, removesExpiry = false } = body;
   const { amqp, mqtt } = server.profile;
   const task = server.queueMessages.import({
+    isReplay: body.isReplay,
     ...{ queue, again, removesExpiry, tally },
     mayEnter: (origin) => mayUse(operator, ['manage', origin]),
     naming: { topicNames: amqp.topicNames, plainAddress: amqp.plainAddress, topicPrefix: '' },

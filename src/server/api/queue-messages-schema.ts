@@ -53,6 +53,10 @@ export const taskRequestSchema = z.discriminatedUnion('type', [
       .optional()
       .describe('True: also imports the messages that an earlier import has added.'),
     removesExpiry: z.boolean().optional().describe('True: the messages lose their expiry.'),
+    isReplay: z
+      .boolean()
+      .optional()
+      .describe('True: they come from an archive, so a later replay of a period leaves them out.'),
   }),
   z.strictObject({
     type: z.enum(['continue', 'stop']),

@@ -4,6 +4,7 @@
  */
 import type { QueueUse } from '../../admin/index.ts';
 import type { MessageTally } from '../../runtime/queues/index.ts';
+import { hasArchive } from '../adapters.ts';
 import { withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { RunningTasks } from '../operators/running-tasks.ts';
@@ -60,23 +61,25 @@ export async function addTask(
 
 export async function endTask(server: ServerContext, task: MessageTask, tally?: MessageTally): Promise<void> {
   task.close?.();
-  if (tally !== undefined) await recordTally(server, tally, outcomeOf(task, tally));
+  if (tally === undefined) return;
+  const entries = hasArchive(server.profile) ? tally.entries : null;
+  await recordTally(server, tally, outcomeOf(task, tally, entries === null ? '' : `; entry ${entries}`));
 }
 
-function outcomeOf(task: MessageTask, tally: MessageTally): CommandOutcome {
+function outcomeOf(task: MessageTask, tally: MessageTally, where: string): CommandOutcome {
   const refusal = task.refusal?.() ?? null;
   if (refusal !== null) {
     const { kind, why } = refusal;
     return tally.messages === 0
       ? { kind, why }
-      : { kind, ...tallyWords(tally, tally.messages, `${why}. Up to `) };
+      : { kind, ...tallyWords(tally, tally.messages, `${why}. Up to `, where) };
   }
   const { messages, stopped } = task.progress();
   const isUnconfirmed = tally.messages > messages;
   const code = stopped === undefined ? '' : ` (${stopped.code})`;
   return {
     kind: task.isDone() && stopped === undefined && !isUnconfirmed ? 'done' : 'stopped',
-    ...tallyWords(tally, Math.max(tally.messages, messages), isUnconfirmed ? 'up to ' : '', code),
+    ...tallyWords(tally, Math.max(tally.messages, messages), isUnconfirmed ? 'up to ' : '', code + where),
   };
 }
 

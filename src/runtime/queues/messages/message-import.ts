@@ -17,6 +17,8 @@ export type ImportOptions = Readonly<{
   /** True: it skips nothing. */
   again: boolean;
   removesExpiry: boolean;
+  /** True: the messages come from an archive, and a later replay leaves these copies out. */
+  isReplay?: boolean | undefined;
   tally?: MessageTally | undefined;
   /** Returns true if the operator may name this queue as the origin of a dead letter, which a return then sends there. */
   mayEnter: (queue: string) => boolean;
@@ -41,9 +43,14 @@ type Position = Readonly<{ messages: number; digest: string }>;
 type Parsed = Readonly<{ line: number; content: MessageContent; position: Position }>;
 
 const START: Position = { messages: 0, digest: '' };
+const NOTES = 'imports/';
 const NOTE_MS = 30 * 86_400_000;
 /** The cost of a line, apart from its length. */
 const LINE_STEPS = 16;
+
+/** Returns true if this note shares its entry with the messages of a replay. */
+export const isReplayNote = (name: string, text: Uint8Array): boolean =>
+  name.startsWith(NOTES) && Buffer.from(text).includes('"isReplay":true');
 
 export class MessageImport {
   /** Number of messages that are committed, and of those among them that had expired. */
@@ -128,7 +135,7 @@ export class MessageImport {
   #readNote(firstLine: string): void {
     const { queue, again, digest } = this.#options;
     const opId = this.#host.context.broker.queues.get(queue)?.opId;
-    const name = `imports/${digest(JSON.stringify([queue, opId?.seq, opId?.index, firstLine]))}`;
+    const name = NOTES + digest(JSON.stringify([queue, opId?.seq, opId?.index, firstLine]));
     const text = this.#host.metadata.read(name);
     this.#note = { name, text };
     if (text !== null && !again) this.#earlier = JSON.parse(text) as Position; // From `#commit`.
@@ -188,7 +195,7 @@ export class MessageImport {
         taken.push(parsed);
       }
       if (taken.length === 0) return [];
-      const position = JSON.stringify(taken.at(-1)?.position);
+      const position = JSON.stringify({ ...taken.at(-1)?.position, isReplay: this.#options.isReplay });
       this.#note = { name, text: position };
       return [
         ...(this.#options.tally?.attributed(target.ops) ?? target.ops),

@@ -13,7 +13,7 @@ import {
   type Op,
   type QueuedMessage,
 } from '../../../core/broker/index.ts';
-import type { ReplicatedMetadata } from '../../metadata/index.ts';
+import { noteWrittenAt, type ReplicatedMetadata } from '../../metadata/index.ts';
 
 export const TALLY_NOTES = 'audit/';
 const [IDS_MAX, BRIEF_IDS_MAX, ID_LENGTH_MAX] = [50, 3, 100] as const;
@@ -33,7 +33,7 @@ export type TalliedCommand = Readonly<{
 export type TallyNote = TalliedCommand &
   Readonly<{ text: string; briefText?: string; messages: number; next: number; isRecorded?: true }>;
 type Deps = Readonly<{
-  broker: Pick<Broker, 'headers' | 'queues' | 'trail'>;
+  broker: Pick<Broker, 'headers' | 'queues' | 'trail' | 'retainedAt'>;
   metadata: Pick<ReplicatedMetadata, 'operation'>;
 }>;
 
@@ -47,6 +47,7 @@ export class MessageTally {
   readonly #deps: Deps;
   readonly #ids: string[] = [];
   #readBytes = 0;
+  #firstEntry: number | undefined;
 
   constructor(deps: Deps, id: string, command: TalliedCommand) {
     this.#deps = deps;
@@ -65,12 +66,24 @@ export class MessageTally {
   /** Returns what to propose together with the change. It reads only the first few of `messages`. */
   add(count: number, messages: Iterable<QueuedMessage | null>, next = 0): Op[] {
     if (count === 0) return [];
+    if (this.messages > 0) this.#firstEntry ??= this.#lastEntry;
     this.messages += count;
     for (const queued of messages) {
       if (this.#ids.length >= IDS_MAX || this.#readBytes >= READ_BYTES_MAX) break;
       if (queued !== null) this.#ids.push(this.#idOf(queued));
     }
     return this.noteOps(next);
+  }
+
+  /** The journal entries of its batches, as `archive replay --purged-at` takes them; null if there is none. */
+  get entries(): string | null {
+    const last = this.messages === 0 ? undefined : this.#lastEntry;
+    if (last === undefined) return null;
+    return (this.#firstEntry ?? last) === last ? `${last}` : `${this.#firstEntry}-${last}`;
+  }
+
+  get #lastEntry(): number | undefined {
+    return noteWrittenAt(this.#deps.broker, this.note)?.seq;
   }
 
   /** Returns the operations that store the tally so far. */

@@ -45,7 +45,9 @@ export function movedText(
     held = 0,
     heldNumbers = [],
     unreturned = 0,
+    undo,
   }: Readonly<{
+    undo?: string | undefined;
     messages: number;
     isFull?: boolean | undefined;
     fullQueues?: readonly string[] | undefined;
@@ -70,5 +72,5 @@ export function movedText(
     unreturned === 0
       ? ''
       : ` ${countWithNoun(unreturned, 'message has', 'messages have')} no queue to return to.`;
-  return `${countWithNoun(messages, 'message was', 'messages were')} ${how}.${rest}${kept}${lost}`;
+  return `${countWithNoun(messages, 'message was', 'messages were')} ${how}.${rest}${kept}${lost}${undo === undefined ? '' : ` To undo this, run on the archive's machine: ${undo}`}`;
 }
