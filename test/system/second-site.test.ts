@@ -125,6 +125,7 @@ test('a move there and back under load loses nothing, with a prepared branch, a 
   await clearSite(first);
   await startRestored(first, back);
   expect(first.transcript()).not.toContain('would overwrite the record of another pair');
+  expect(first.transcript()).toContain('run lockstep clear secondary on that machine');
   await waitUntilRetired(second);
 
   const xa = await xaAt(first);

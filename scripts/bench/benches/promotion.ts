@@ -23,7 +23,7 @@ export const promotion: Bench = {
   columns: { promote: 's', restore: 's', start: 's', all: 's' },
   needsBuild: true,
   takesOthers: false,
-  runs: 5,
+  runs: 3,
   options: {
     state: { default: '1024', text: 'MiB of queued messages' },
     size: { default: '1024', text: 'bytes of each message' },
