@@ -1,6 +1,6 @@
 /**
  * A second site takes over from a real pair. The long forms are in test/long/two-sites.test.ts. Source:
- * docs/operate/second-site.md.
+ * docs/operate/second-site.md; rule Retire.
  *
  * @module-tag integration
  */
