@@ -60,6 +60,7 @@ export const failureText = (run: RunSummary, request: SimulationRequest): string
 export function summaryLines(totals: RunTotals, seconds: number | null = null): string[] {
   const { runs, broken, hash, virtualHours, cpuSeconds, acknowledged, delivered, healedMsMax } = totals;
   const entered = Object.entries(totals.states).map(([state, count]) => `${state} ${count}`);
+  const archive = Object.entries(totals.archive).map(([what, count]) => `${what} ${count}`);
   const forwards = Object.entries(totals.forwards).map(([what, count]) => `${what} ${count}`);
   const jms = Object.entries(totals.jms).map(([what, count]) => `${what} ${count}`);
   const lasting = Object.entries(totals.lasting).map(([what, count]) => `${what} ${count}`);
@@ -67,6 +68,7 @@ export function summaryLines(totals: RunTotals, seconds: number | null = null): 
     ...histogram(totals.faults),
     `States entered: ${entered.join(', ')}`,
     `Runs with a share: ${totals.locks.share}; with a witness: ${totals.locks.witness}`,
+    ...(archive.length === 0 ? [] : [`Archives: ${archive.join(', ')}`]),
     ...(forwards.length === 0 ? [] : [`Forwards: ${forwards.join(', ')}`]),
     ...(jms.length === 0 ? [] : [`JMS: ${jms.join(', ')}`]),
     ...(lasting.length === 0 ? [] : [`Lasting faults: ${lasting.join(', ')}`]),

@@ -4,6 +4,7 @@
  */
 import type { LogLine, ServerName } from '../../../base/index.ts';
 import type { Stamp } from '../../../core/pair/index.ts';
+import type { SimArchive } from '../archive/sim-archive.ts';
 import type { ClientActions } from '../clients/client-actions.ts';
 import type { WillClient } from '../clients/will-client.ts';
 import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
@@ -22,6 +23,8 @@ export type CheckerView = Readonly<{
   traffic: SimTraffic;
   /** Null if the servers write no trail. */
   actions: ClientActions | null;
+  /** Null in the same runs. */
+  archive: SimArchive | null;
   willClients: readonly Pick<WillClient, 'wills'>[];
   /** The queues that the servers must have declared. */
   queues: readonly QueueLog[];

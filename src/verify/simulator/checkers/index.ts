@@ -1,6 +1,7 @@
 /** The guarantees of the pair, with one checker for each. */
 import type { Checker, CheckerView } from './checker.ts';
 import { activeProgress } from './active-progress.ts';
+import { archiveRestores } from './archive-restores.ts';
 import { atMostOnce } from './at-most-once.ts';
 import { backoffHolds } from './backoff-holds.ts';
 import { committedEntries } from './committed-entries.ts';
@@ -97,5 +98,6 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   slowNotDead(view),
   protectedIsTrue(view),
   equalStores(view),
+  archiveRestores(view),
   tracesAgree(view),
 ];

@@ -4,6 +4,7 @@
  * limit. The same seed gives exactly the same run.
  */
 import { SERVERS } from '../../../base/index.ts';
+import { SimArchive } from '../archive/sim-archive.ts';
 import { allCheckers } from '../checkers/index.ts';
 import { mixedQueues } from '../jms/consumer-mix.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
@@ -68,6 +69,8 @@ export type RunResult = Readonly<{
   jms: Readonly<Record<string, number>>;
   /** What was checked during a lasting fault. */
   lasting: Readonly<Record<string, number>>;
+  /** What the archive has done. */
+  archive: Readonly<Record<string, number>>;
 }>;
 
 /** Leaves out the further clients and the lasting fault that a seed may add. */
@@ -112,6 +115,7 @@ class Simulation {
   readonly #faultInjector: FaultInjector;
   readonly #lasting: LastingPhase | null;
   readonly #upgrade: SimUpgrade | null;
+  readonly #archive: SimArchive | null;
   #lastSteps = '';
 
   constructor(seed: number, options: SimulateOptions) {
@@ -173,11 +177,13 @@ class Simulation {
     });
     this.#upgrade =
       upgrade && new SimUpgrade(this.#pair, upgrade, (text) => this.#monitor.trace.addToStory(text));
+    this.#archive = this.#plan.hasTrail ? new SimArchive(this.#pair, new SimRandom(seed + 0xa4c)) : null;
     this.#recovery = new Recovery(this.#pair, this.#clients, this.#monitor);
     this.#monitor.checkers = allCheckers({
       pair: this.#pair,
       traffic: this.#clients.traffic,
       actions: this.#clients.actions,
+      archive: this.#archive,
       willClients: this.#clients.willClients,
       queues: this.#clients.queues,
       upgrade: this.#upgrade,
@@ -286,6 +292,7 @@ class Simulation {
       forwards: forwardCounts(this.#clients.forwards, pair.active),
       jms: { ...this.#clients.jms?.log.counts(), ...this.#clients.orders?.log.counts },
       lasting: this.#lasting?.counts ?? {},
+      archive: this.#archive?.counts ?? {},
     };
   }
 

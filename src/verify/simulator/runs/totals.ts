@@ -37,6 +37,7 @@ export type RunTotals = Readonly<{
   forwards: Readonly<Partial<Record<string, number>>>;
   jms: Readonly<Partial<Record<string, number>>>;
   lasting: Readonly<Partial<Record<string, number>>>;
+  archive: Readonly<Partial<Record<string, number>>>;
 }>;
 
 export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
@@ -60,6 +61,7 @@ export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
     forwards: counted(runs.map(({ forwards }) => forwards)),
     jms: counted(runs.map(({ jms }) => jms)),
     lasting: counted(runs.map(({ lasting }) => lasting)),
+    archive: counted(runs.map(({ archive }) => archive)),
   };
 }
 
