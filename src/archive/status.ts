@@ -2,9 +2,18 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { errorText } from '../base/index.ts';
 import { isLocked, PRIVATE_FILE, platform } from '../io/platform/index.ts';
 import { retirementOfferSchema, timestamp, type ArchiveReport } from '../reports/index.ts';
-import { readJson, readTimelines, requireArchive, sizeOf, UNFINISHED, type Timeline } from './directory.ts';
+import {
+  readJson,
+  readTimelines,
+  requireArchive,
+  requireSpace,
+  sizeOf,
+  UNFINISHED,
+  type Timeline,
+} from './directory.ts';
 
 const STATUS_FILE = 'status.json';
 /** A report has no longer texts. */
@@ -76,9 +85,12 @@ export const readProgress = (directory: string): Promise<ArchiveProgress | null>
 
 export async function readLocalStatus(directory: string): Promise<LocalStatus> {
   await requireArchive(directory);
+  const progress = await readProgress(directory);
+  // A full disk also keeps the archive from writing that down.
+  const whyFull = await requireSpace(directory, 0).then(() => null, errorText);
   return {
     isRunning: isLocked(join(directory, 'server.lock')),
-    progress: await readProgress(directory),
+    progress: progress && { ...progress, stopped: progress.stopped ?? whyFull },
     timelines: await readTimelines(directory),
   };
 }

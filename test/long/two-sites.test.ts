@@ -265,7 +265,7 @@ test('a pair with the last release is not retired until that server is stopped',
   const archive = await ArchiveUnderTest.start(pair);
   const promote = (...more: string[]) =>
     archive.run('promote', '--output', join(pair.home, 'north.backup'), '--why', 'a test', ...more);
-  const why = "which can't be retired, and would take over";
+  const why = `the secondary runs release ${LAST_RELEASE}, which can't be retired`;
   expect(await promote('--planned', '--rehearse')).toMatchObject(refused(why));
   expect(await promote('--anyway', '--confirm', 'haprofile1 is off')).toMatchObject({ code: 0 });
   expect(await archive.run('retire', ...SECOND_SERVES)).toMatchObject(refused(why));
