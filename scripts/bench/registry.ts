@@ -1,5 +1,6 @@
 /** All benchmarks. `npm run bench` and docs/internals/benchmarks.md are generated from this list. */
 import type { Bench } from './bench.ts';
+import { archive } from './benches/archive.ts';
 import { queueBacklog } from './benches/queue-backlog.ts';
 import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
@@ -35,6 +36,7 @@ export const BENCHES: readonly Bench[] = [
   promotion,
   connections,
   crowd,
+  archive,
   trace,
   profile,
 ];

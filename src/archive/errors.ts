@@ -28,7 +28,7 @@ export const archiveErrors = {
     `no second site has been promoted from ${directory}. lockstep archive promote does that`,
   LS_ARCHIVE_RESPONDS: (address: string) =>
     `nothing was promoted, because the first site may still be serving at ${address}. To move without a loss, add --planned. To promote regardless, add --anyway`,
-  LS_ARCHIVE_MOVE: (why: string) => `the move can't start: ${why}. Nothing was changed`,
+  LS_ARCHIVE_MOVE: (why: string) => `the move can't start, because ${why}. Nothing was changed`,
   LS_ARCHIVE_NOT_RUNNING: (directory: string) =>
     `the archive in ${directory} is not running, or is frozen, and only it can reach the servers. Start it, and repeat the command`,
   LS_ARCHIVE_FIRST_SITE: (why: string) =>

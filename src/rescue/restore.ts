@@ -26,7 +26,7 @@ export type RestoreRequest = Readonly<{
 }>;
 
 /**
- * `isKept`: an existing store was set aside. `isOtherPair`: the server belonged to another pair than the backup. The result is durable when the promise resolves. If it rejects,
+ * `isKept`: an existing store was set aside. The result is durable when the promise resolves. If it rejects,
  * nothing has changed.
  */
 export async function restoreBackup({
@@ -36,7 +36,7 @@ export async function restoreBackup({
   journal,
   program,
   log,
-}: RestoreRequest): Promise<BackupHead & Readonly<{ isKept: boolean; isOtherPair: boolean }>> {
+}: RestoreRequest): Promise<BackupHead & Readonly<{ isKept: boolean }>> {
   // Check the whole backup before changing anything.
   const head = await checkBackup(file);
   if (!covers(FORMATS, head.uses))
@@ -58,7 +58,6 @@ export async function restoreBackup({
       (earlier?.isOver === false ? earlier.formerPairId : null) ??
       previous.identity.pairId ??
       previous.clearedOf;
-    const isOtherPair = (formerPairId ?? head.pairId) !== head.pairId;
     const next = await root.begin(head.origin, head.pairId);
     try {
       // An earlier release would ignore the quarantine.
@@ -70,7 +69,7 @@ export async function restoreBackup({
         storeId: next.identity.storeId,
         backupAt: head.at,
         seq: head.origin.last.seq,
-        formerPairId: isOtherPair ? formerPairId : undefined,
+        formerPairId: formerPairId === head.pairId ? undefined : formerPairId,
       });
     } catch (failure) {
       await root.abandon(next);
@@ -82,7 +81,7 @@ export async function restoreBackup({
     const note = tailNoteLine({ evidence: 'possible', after: entries, committed: previous.state.appliedSeq });
     await root.swap(previous, next, isKept ? `it was replaced by the backup from ${taken}\n${note}` : null);
     await next.close();
-    return { ...head, isKept, isOtherPair };
+    return { ...head, isKept };
   } finally {
     await previous.close();
   }

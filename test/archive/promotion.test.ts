@@ -37,19 +37,14 @@ test('a marker counts only for its pair, and a damaged one retires the server', 
   expect(readMarker(directory, 'p', 0).orders).toMatchObject([{ why: expect.stringContaining('damaged') }]);
 });
 
-test('the rate is that of the busiest second in the minute before the target', async () => {
+test('the rate is that of the minute before the target', async () => {
   const fixture = await ArchiveFixture.create();
   const times = (from: number, count: number, ms: number) =>
     Array.from({ length: count }, (_, n) => from + n * ms);
-  await fixture.add(
-    ...times(2_000, 50, 10),
-    ...times(100_500, 100, 500),
-    ...times(159_500, 20, 1),
-    ...times(160_001, 50, 1),
-  );
+  await fixture.add(...times(2_000, 50, 10), ...times(100_500, 120, 500), ...times(160_001, 50, 1));
   const timeline = await fixture.timeline();
   expect(timeline.segments.length).toBeGreaterThan(2);
-  expect(await messageRate({ timeline, through: 171, at: null }, 160_000)).toBe(20);
+  expect(await messageRate({ timeline, through: 171, at: null }, 160_000)).toBe(2);
 });
 
 describe('a planned move', () => {

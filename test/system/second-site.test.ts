@@ -1,6 +1,6 @@
 /**
  * A second site takes over from a real pair. The long forms are in test/long/two-sites.test.ts. Source:
- * docs/operate/second-site.md; rule Retire.
+ * docs/operate/second-site.md.
  *
  * @module-tag integration
  */
@@ -125,7 +125,6 @@ test('a move there and back under load loses nothing, with a prepared branch, a 
   await clearSite(first);
   await startRestored(first, back);
   expect(first.transcript()).not.toContain('would overwrite the record of another pair');
-  expect(first.transcript()).toContain('run lockstep clear secondary on that machine');
   await waitUntilRetired(second);
 
   const xa = await xaAt(first);

@@ -1,15 +1,13 @@
 /** Measures how long a second site needs to take over. */
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { readTimelines } from '../../../src/archive/index.ts';
-import { ServerUnderTest, type PairUnderTest } from '../../../test/support/processes/pair.ts';
+import type { PairUnderTest } from '../../../test/support/processes/pair.ts';
+import { ARCHIVE, lockstep, startedArchive, succeed } from '../archive-process.ts';
 import type { Bench } from '../bench.ts';
 import { startedPair, unstartedPair } from '../brokers.ts';
 import { publishAll, subscribed, takeAll } from '../mqtt-load.ts';
 import type { Sample } from '../report.ts';
 import type { Session } from '../session.ts';
 
-const ARCHIVE = 'archives.north.secret=a-secret-of-the-archive-0123456789';
 const MIB = 1024 * 1024;
 const WAIT_MS = 600_000;
 
@@ -23,7 +21,7 @@ export const promotion: Bench = {
   columns: { promote: 's', restore: 's', start: 's', all: 's' },
   needsBuild: true,
   takesOthers: false,
-  runs: 3,
+  runs: 5,
   options: {
     state: { default: '1024', text: 'MiB of queued messages' },
     size: { default: '1024', text: 'bytes of each message' },
@@ -34,35 +32,15 @@ export const promotion: Bench = {
   },
 };
 
-function lockstep(pair: PairUnderTest, ...args: string[]): ServerUnderTest {
-  const child = spawn(process.execPath, [pair.hosts.primary.main, ...args], { env: pair.environment });
-  return new ServerUnderTest('primary', child);
-}
-
-async function succeed(command: ServerUnderTest | ReturnType<PairUnderTest['run']>): Promise<void> {
-  const { code, output } =
-    'ended' in command ? { code: await command.ended, output: command.lines.join('\n') } : await command;
-  if (code !== 0) throw new Error(output);
-}
-
 async function lostSite(session: Session): Promise<Readonly<{ pair: PairUnderTest; directory: string }>> {
   const { pair, active } = await startedPair(session, [ARCHIVE]);
-  const [file, directory] = [join(pair.home, 'for-archive.yaml'), join(pair.home, 'archive')];
-  const sets = pair.settings('primary').flatMap((set) => ['--set', set]);
-  await succeed(lockstep(pair, 'archive', 'file', 'north', file, ...sets));
-  // With this limit, no further base backup is due.
-  const archive = lockstep(pair, 'archive', 'serve', file, '--directory', directory, '--size-max', '1000GiB');
-  session.closeLater(() => archive.kill('SIGKILL'));
-  await archive.line(/Timeline 1 starts/);
+  const { directory, untilCurrent } = await startedArchive(session, pair);
   const [port, size] = [pair.ports[active].mqtt, session.number('size')];
   const count = Math.floor((session.either(session.number('state'), 20) * MIB) / size);
   session.progress('filling the queue');
   await subscribed(port, 'away', 'bulk');
   await publishAll(port, { topic: 'bulk', size, count, window: 1_000 }, () => undefined);
-  const now = Date.now();
-  const isCurrent = async () =>
-    ((await readTimelines(directory)).at(-1)?.facts.complete.at ?? 0) > now || null;
-  await pair.until('the archive is current', isCurrent, WAIT_MS);
+  await untilCurrent();
   await pair.end();
   return { pair, directory };
 }

@@ -9,7 +9,8 @@ const BRANCHES_MAX = 20;
 
 const SIGHTINGS: Readonly<Record<Sighting['is'], string>> = {
   active: 'is active',
-  waiting: 'responds, but is not active',
+  waiting:
+    'responds, and may become active. If you can make it active, do that instead: nothing is lost then',
   retired: 'is retired',
   unknown: 'accepts connections, but the archive has no answer from it',
   silent: 'is not responding',
@@ -19,13 +20,7 @@ export function sightingLines(servers: readonly Sighting[]): string[] {
   if (servers.length === 0)
     return ["Warning: the servers' addresses are not known, so they were not checked."];
   if (servers.every(({ is }) => is === 'silent')) return ['Neither server responds.'];
-  const isDown = servers.some(({ is }) => is === 'waiting') && servers.every(({ is }) => is !== 'active');
-  return [
-    ...servers.map(({ address, is }) => `${address} ${SIGHTINGS[is]}.`),
-    ...(isDown
-      ? ['Warning: the first site may become active again. If you can repair it, nothing is lost.']
-      : []),
-  ];
+  return servers.map(({ address, is }) => `${address} ${SIGHTINGS[is]}.`);
 }
 
 /** `until`: the backup has everything until then. `heardAt`: the active server's last answer. */
@@ -33,11 +28,12 @@ export async function lossLines(target: Target, until: number, heardAt: number |
   const rate = await messageRate(target, until);
   const lastAt = Math.max(heardAt ?? until, until);
   const missingAt = (at: number): string => countText(Math.ceil((rate * Math.max(0, at - until)) / 1_000));
+  const shown = rate < 10 ? rate.toPrecision(2) : countText(Math.round(rate));
   return [
     `The backup has everything until ${zonedText(until)}. The archive last heard from the pair at ${zonedText(lastAt)}.`,
     rate === 0
       ? 'The pair took no messages in the minute before. Whatever it has taken since is missing.'
-      : `It took up to ${countWithNoun(rate, 'message')} a second in the minute before. So about ${missingAt(lastAt + UNHEARD_MS)} may be missing if the pair failed then, or ${missingAt(Math.max(Date.now(), lastAt + UNHEARD_MS))} if it has served until now.`,
+      : `At ${shown} messages a second, about ${missingAt(lastAt + UNHEARD_MS)} may be missing if the pair failed then, or ${missingAt(Math.max(Date.now(), lastAt + UNHEARD_MS))} if it has served until now.`,
   ];
 }
 

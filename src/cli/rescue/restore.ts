@@ -24,7 +24,7 @@ export function addRestoreCommand(program: Command): void {
     .action(async (server: ServerName, file: string, { replace, ...options }: RestoreOptions) => {
       const profile = refuseCopy(await profileOf(server, options, 'look'), 'restore');
       await refuseRunning(profile);
-      const { at, pair, origin, isKept, isOtherPair } = await restoreBackup({
+      const { at, pair, origin, isKept } = await restoreBackup({
         file,
         root: profile.store.path,
         replaces: replace,
@@ -38,10 +38,6 @@ export function addRestoreCommand(program: Command): void {
         `Restored the backup of ${pair} from ${dateText(at)} to the ${server} (entry ${origin.last.seq}).`,
       );
       if (isKept) console.log('The previous store is set aside: lockstep salvage list');
-      if (isOtherPair)
-        console.log(
-          `This server belonged to another pair. Unless you have done so, run lockstep clear ${other} on that machine, or it can't join.`,
-        );
       console.log(
         [
           '',

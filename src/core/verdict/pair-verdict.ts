@@ -131,15 +131,6 @@ function withOutage(found: Assessment, outage: Outage | null, means: Assessment[
 function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): Assessment {
   const name = otherServer(own.server);
   const found = verdict(own, peer);
-  // The active server offers it a session, which it does not take.
-  const retirement = peer?.retired && retirementObstacleOf(peer);
-  if (retirement)
-    return {
-      ...retirement,
-      word: 'ALONE',
-      means: aloneMeans(own.server, own),
-      why: `${name}: ${retirement.why}`,
-    };
   if (found.word === 'atRisk') return atRisk(own, found);
   // The standby learns a moment later than the active server that it is in sync.
   const isJoining = own.state === 'ACTIVE' && peer?.state === 'WAITING' && peer.peer.state !== 'DEAD';
@@ -172,6 +163,7 @@ function absenceOf(own: ReportedStatus, peer: ReportedStatus | null): Obstacle {
   if (
     peer !== null &&
     (peer.isReplaced === true ||
+      retirementObstacleOf(peer) !== null ||
       hasForeignRecord(peer) ||
       firstAmong(unmetNeedsOf(peer), ['disk']) !== undefined)
   )

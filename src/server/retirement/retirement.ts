@@ -95,8 +95,9 @@ export class Retirement {
     const obey = async (): Promise<void> => {
       if (promotion?.retirement === undefined) return;
       const { state, retirement: id, at, why, pairId } = promotion;
+      if (!this.#mayRetire(archive)) return;
       if (state === 'cancelled') await this.#end([id], by, 'the promotion was cancelled');
-      else if (this.#mayRetire(archive)) await this.retire({ id, pairId, at, by, why });
+      else await this.retire({ id, pairId, at, by, why });
     };
     // The archive learns of a failure with its next report, which also repeats the order.
     obey().then(

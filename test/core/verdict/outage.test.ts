@@ -100,18 +100,6 @@ test('a machine that was replaced says so, and does not judge the pair by itself
   expect(pairVerdict({ primary: alone, secondary: old })).toMatchObject({ word: 'ALONE', ...advice });
 });
 
-test('a retired server is not catching up, although the active one offers it a session', () => {
-  const retired = { at: 0, by: 'the archive north', why: 'fire' };
-  const pair = {
-    primary: { ...active, state: 'ACTIVE_SYNC', inSync: ['primary'] },
-    secondary: { ...passive, state: 'WAITING', retired },
-  };
-  expect(pairVerdict(pair)).toMatchObject({
-    word: 'ALONE',
-    todo: expect.stringContaining('lockstep unretire'),
-  });
-});
-
 test('an active server that has not opened its ports for long is down', () => {
   const wordAfter = (openingMs: number) =>
     pairVerdict({ primary: { ...active, openingMs }, secondary: passive }).word;
