@@ -10,14 +10,20 @@ import { generateArchive, generateIndex, messageIdOf } from '../generated-archiv
 import type { Sample } from '../report.ts';
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url));
-const POLL_MS = 50;
+const [POLL_MS, TICK_MS] = [50, 10] as const;
+
+/** The CPU time (ms) of all children that have ended. */
+async function childrenCpu(): Promise<number> {
+  const fields = (await readFile('/proc/self/stat', 'utf8')).split(') ').at(-1)?.split(' ') ?? [];
+  return TICK_MS * (Number(fields[13]) + Number(fields[14]));
+}
 
 /** Fails unless the trace ends with an acknowledgement. */
 async function timedTrace(
   directory: string,
   message: number,
-): Promise<Readonly<{ ms: number; memory: number }>> {
-  const [start, peak] = [performance.now(), { kib: 0 }];
+): Promise<Readonly<{ ms: number; cpu: number; memory: number }>> {
+  const [before, start, peak] = [await childrenCpu(), performance.now(), { kib: 0 }];
   const running = promisify(execFile)(process.execPath, [
     MAIN,
     'archive',
@@ -34,7 +40,7 @@ async function timedTrace(
   }, POLL_MS);
   const { stdout } = await running.finally(() => clearInterval(timer));
   if (!stdout.includes('acknowledged by')) throw new Error(`the trace is wrong: ${stdout}`);
-  return { ms: performance.now() - start, memory: peak.kib / 1024 };
+  return { ms: performance.now() - start, cpu: (await childrenCpu()) - before, memory: peak.kib / 1024 };
 }
 
 export const trace: Bench = {
@@ -44,7 +50,7 @@ export const trace: Bench = {
   setup:
     'A generated archive without servers: AMQP messages of 256 B with two IDs, from 16 senders to 16 consumers, with a full trail. To index it, `lockstep archive trace` runs the code of the reader on one core. For the lookup, further messages have only index files, which the real writer makes from generated rows. The files are in the cache, and the times include the start of the command.',
   unit: 'messages per second, ms, MiB resident',
-  columns: { indexed: '1/s', index: 'B', trace: 'ms', memory: 'MiB' },
+  columns: { indexed: '1/s', 'per CPU second': '', index: 'B', trace: 'ms', CPU: 'ms', memory: 'MiB' },
   needsBuild: true,
   takesOthers: false,
   runs: 5,
@@ -66,10 +72,15 @@ export const trace: Bench = {
         name: `index, ${perEntry} in each entry`,
         measure: async (): Promise<Sample> => {
           for (const { path } of (await readTimeline(directory, 1)).indexes) await rm(path);
-          const { ms, memory } = await timedTrace(directory, 0);
+          const { ms, cpu, memory } = await timedTrace(directory, 0);
           const bytes = (await readTimeline(directory, 1)).indexes.reduce((sum, file) => sum + file.bytes, 0);
           return {
-            figures: { indexed: (1000 * messages) / ms, index: bytes / messages, memory },
+            figures: {
+              indexed: (1000 * messages) / ms,
+              'per CPU second': (1000 * messages) / cpu,
+              index: bytes / messages,
+              memory,
+            },
             processes: {},
           };
         },
@@ -81,8 +92,8 @@ export const trace: Bench = {
     await timedTrace(directory, 0);
     await generateIndex((await readTimeline(directory, 1)).path, lastEntries[0] ?? 0, real, total - real);
     const measure = async (): Promise<Sample> => {
-      const { ms, memory } = await timedTrace(directory, Math.floor(Math.random() * real));
-      return { figures: { trace: ms, memory }, processes: {} };
+      const { ms, cpu, memory } = await timedTrace(directory, Math.floor(Math.random() * real));
+      return { figures: { trace: ms, CPU: cpu, memory }, processes: {} };
     };
     await session.alternate([{ name, measure }]);
   },

@@ -8,7 +8,7 @@
 import { assert, isBug, type PairLimit, type SlicedWork } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
 import { DamagedQueues } from './damaged-queues.ts';
-import { Observation, type QueueObserver } from './observer.ts';
+import { Observation, type QueueObserver } from './operations/observer.ts';
 import { OpApplier } from './op-applier.ts';
 import { ConsumerFactory } from './consumer-factory.ts';
 import { costOf } from './cost.ts';

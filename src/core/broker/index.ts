@@ -157,7 +157,7 @@ export type { DeliveryMemory } from './queues/consumer-capacity.ts';
 export { isPermanent, refusesOnlyRetaining, type QueueRefusal, type Refused } from './refusal.ts';
 export { DeadLetterQueues } from './dead-letter-queues.ts';
 export { appendTrail, timeOfEntry } from './operations/trail-codec.ts';
-export type { Cause, ObservedQueue, QueueObserver } from './observer.ts';
+export type { Cause, ObservedQueue, QueueObserver } from './operations/observer.ts';
 export {
   ACTOR_KINDS,
   DROPPED_BECAUSE,

@@ -6,7 +6,7 @@
  */
 import { StateBytes } from './state-bytes.ts';
 import type { Message, OpId } from '../operations/message.ts';
-import type { Observation } from '../observer.ts';
+import type { Observation } from '../operations/observer.ts';
 import { QueueTotals } from './queue-totals.ts';
 import { SharedBodies } from './shared-bodies.ts';
 import type { KeyChange } from './keys.ts';

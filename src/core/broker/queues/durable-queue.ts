@@ -22,7 +22,7 @@ import { isReference } from '../checkpoint/paging.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage, queuedTimes, readMessage } from '../checkpoint/stored-page.ts';
-import type { ObservedQueue } from '../observer.ts';
+import type { ObservedQueue } from '../operations/observer.ts';
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message, OpId } from '../operations/message.ts';
 import { DamagedMessages, type DamageFound, type MessageCopy, type Recount } from './damaged-messages.ts';

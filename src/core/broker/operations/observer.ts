@@ -1,9 +1,9 @@
 /** Reports what the entries do to the durable queues, for a program that applies them outside a server. A server has no observer. */
-import type { QueuedMessage } from './operations/delivery.ts';
-import type { Message, OpId } from './operations/message.ts';
-import type { Op, OpOutcome } from './operations/op.ts';
-import type { Actor, EntryTrail, Origin } from './operations/trail-notes.ts';
-import { readTrail } from './operations/trail-codec.ts';
+import type { QueuedMessage } from './delivery.ts';
+import type { Message, OpId } from './message.ts';
+import type { Op, OpOutcome } from './op.ts';
+import type { Actor, EntryTrail, Origin } from './trail-notes.ts';
+import { readTrail } from './trail-codec.ts';
 
 /** A purge gives a queue another op ID. `name`: as in `Backlog`. */
 export type ObservedQueue = Readonly<{
