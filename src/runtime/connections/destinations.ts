@@ -146,6 +146,8 @@ export interface DestinationSends {
   ): void;
   /** Returns what to submit instead of a delayed message for a topic, so that it is published when it is due. */
   publishLater(submission: Submission, container: string): Submission;
+  /** Proposes the queue in which such messages wait, unless it exists. */
+  ensureDelayedQueue(): void;
 }
 
 export interface DestinationQuotas {

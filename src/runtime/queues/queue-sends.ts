@@ -94,9 +94,13 @@ export class QueueSends implements DestinationSends {
   }
 
   publishLater(submission: Submission, container: string): Submission {
+    this.ensureDelayedQueue();
+    return intoDelayedQueue(submission, container, this.#context.pairClock.now());
+  }
+
+  ensureDelayedQueue(): void {
     if (!this.#deps.changes.willExist(DELAYED_QUEUE.name))
       this.#deps.changes.define(this.#deps.resolver.resolve(DELAYED_QUEUE));
-    return intoDelayedQueue(submission, container, this.#context.pairClock.now());
   }
 
   /** A message may have waited, or been in an open transaction, while its empty queue was evicted. */

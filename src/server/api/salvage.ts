@@ -7,6 +7,7 @@ import { sourceQueueOf, pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
 import {
   DEAD_LETTER_SETTINGS,
+  DELAYED_QUEUE_NAME,
   queueAddress,
   type Op,
   type OpOutcome,
@@ -24,6 +25,8 @@ import { doneResult, endpoint, recordCommand, refusedResult } from './admin-endp
 const MISSED_MAX = 2_000;
 const TOPIC_BYTES_MAX = 65_535;
 const QUEUE_PREFIX = queueAddress('');
+/** Where delayed messages for topics wait. */
+const DELAYED_ADDRESS = queueAddress(DELAYED_QUEUE_NAME);
 
 type SalvageProgress = Readonly<{ through: OpId | null; missed: readonly OpId[]; published: number }>;
 const NOTHING: SalvageProgress = { through: null, missed: [], published: 0 };
@@ -37,16 +40,18 @@ export const salvageProgressEndpoint = endpoint({
     through: opIdSchema.nullable(),
     missed: listOf(opIdSchema),
     pairTime: z.number().optional().describe('The time with which `expiresAt` is compared.'),
+    pairId: z.string().optional().describe('The identity of this pair.'),
     takesDuplicateIds: z.boolean().optional().describe('Absent in releases that refuse `duplicateId`.'),
     takesQueues: z.boolean().optional().describe('Absent in releases that refuse `queue`.'),
   }),
-  handle: ({ pair, metadata, connections }, _, { query }) => {
+  handle: ({ pair, metadata, connections, replication }, _, { query }) => {
     const { through, missed } = readProgress(metadata, query.get('claimId') ?? '');
     return {
       isServing: serves(pair.state),
       through,
       missed,
       pairTime: connections.knownPairTime() ?? undefined,
+      pairId: replication.replica.store.identity.pairId ?? undefined,
       takesDuplicateIds: true,
       takesQueues: true,
     };
@@ -152,7 +157,7 @@ async function published(
   { claimId, messages }: z.infer<typeof requestSchema>,
 ): Promise<z.infer<typeof responseSchema>> {
   const { replication, metadata } = server;
-  const invalid = messages.find(({ topic }) => !isTopic(topic));
+  const invalid = messages.find(({ topic }) => !isTopic(topic) && topic !== DELAYED_ADDRESS);
   if (invalid !== undefined)
     return refusedResult('LS_SALVAGE_TOPIC', salvageErrors.LS_SALVAGE_TOPIC(JSON.stringify(invalid.topic)));
   if (replication.pipeline.isDiskFull())
@@ -207,6 +212,10 @@ function ensureQueue(
   server: ServerContext,
   { topic, header, queue }: z.infer<typeof message>,
 ): ApiRefusal | null {
+  if (topic === DELAYED_ADDRESS) {
+    server.destinations.sends.ensureDelayedQueue();
+    return null;
+  }
   if (queue !== undefined) return ensureTarget(server, queue);
   if (!topic.startsWith(QUEUE_PREFIX) || dropAccountAt(server, topic) !== null) return null;
   const name = topic.slice(QUEUE_PREFIX.length);

@@ -1,9 +1,10 @@
 /** Messages that a server has set aside are published again as a client would publish them. */
 import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
-import type { Op } from '../../../src/core/broker/index.ts';
+import { DELAYED_QUEUE_NAME, type Op } from '../../../src/core/broker/index.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { JournalMessageReader } from '../../../src/rescue/journal-message-reader.ts';
+import { intoDelayedQueue } from '../../../src/runtime/queues/delayed-publisher.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
 import { defaultAmqp, defaultMqtt } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { amqpContent } from '../../core/translation/samples.ts';
@@ -162,3 +163,22 @@ test.each(['new', 'DLQ.new'])('a message for %s alone returns there once, with i
   await send(1, 'news', { queue });
   expect([pair.lengthOf(queue), firstIn(queue)?.address]).toEqual([1, 'news']);
 });
+
+test.each([false, true])(
+  'a delayed message for a topic reaches its subscribers; for one queue only: %s',
+  async (isForQueue) => {
+    const pair = await AmqpPair.start();
+    const subscriber = pair.client('panel', false);
+    await (await subscriber.connect()).subscribe('news');
+    const { address, ...content } = intoDelayedQueue(
+      { content: { ...amqpContent({ body: 'later' }), address: 'news' }, duplicateId: null },
+      'shop',
+      0,
+    ).content;
+    const more = { payload: content.payload, header: content.header, properties: content.properties };
+    const queue = isForQueue ? { queue: DELAYED_QUEUE_NAME } : {};
+    expect(await salvager(pair).send(1, address, { ...more, ...queue })).toEqual(PUBLISHED);
+    await pair.run(1_000);
+    expect(subscriber.payloads).toEqual(['later']);
+  },
+);
