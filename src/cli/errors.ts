@@ -75,6 +75,8 @@ export const cliErrors = {
   LS_CLI_FILE: (file: string, why: string) => `can't write ${file}: ${why}`,
   LS_CLI_REPLAY: (why: string) => `${why}. See lockstep help archive replay`,
   LS_CLI_REPLAY_NONE: (why: string) => `there is nothing to replay: ${why}. Nothing was changed`,
+  LS_CLI_REPLAY_SITE: (address: string) =>
+    `nothing was sent, because ${address} does not belong to the pair that this archive has promoted. Name the servers of the second site with --servers`,
   LS_CLI_REPLAY_IDS: () =>
     "some of these messages come from ActiveMQ's client. If such a client has consumed them and is still running, it takes them for duplicates, and makes them dead letters. Add --new-ids, or --same-ids if the programs need the old IDs and were restarted",
   LS_CLI_IMPORT_FILE: (file: string, why: string) => `can't read ${file}: ${why}`,

@@ -6,6 +6,7 @@ import {
   withLostMessages,
 } from '../../archive/index.ts';
 import { countWithNoun, zonedText } from '../../base/index.ts';
+import { readFromActive } from '../access/active-server.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { republishSalvaged } from '../rescue/salvage-send.ts';
@@ -22,8 +23,14 @@ export async function replayLost(queue: string | undefined, options: ReplayOptio
       exitCode('usage'),
     );
   await requireArchive(directory);
-  const { seq } = await readPromotedPosition(directory);
+  const { seq, pairId } = await readPromotedPosition(directory);
   const servers = await reachPair(options);
+  if ((await readFromActive(servers, (client) => client.get('/salvage', { claimId: '' }))).pairId !== pairId)
+    throw new CliError(
+      'LS_CLI_REPLAY_SITE',
+      cliErrors.LS_CLI_REPLAY_SITE(servers.own.address),
+      exitCode('refused'),
+    );
   await withScratch(directory, async (scratch) =>
     withLostMessages(
       await readTimelines(directory),
