@@ -1,5 +1,5 @@
 /** The record of a promotion, its backup, and when a planned move has ended. Source: docs/operate/second-site.md. */
-import { writeFile } from 'node:fs/promises';
+import { chown, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
@@ -26,6 +26,16 @@ test('one command changes the promotion at a time, and damage is never taken for
   expect(await readPromotedPosition(directory)).toEqual(position);
   await writeFile(join(directory, 'promotion/promotion.json'), '{"state":');
   await expect(readPromotion(directory)).rejects.toMatchObject({ code: 'LS_ARCHIVE_PROMOTION_FILE' });
+});
+
+test.runIf(process.getuid?.() === 0)("what root writes belongs to the archive's user", async () => {
+  const { directory } = await ArchiveFixture.create();
+  await chown(directory, 4_711, 4_711);
+  await changePromotion(directory, (_, save) =>
+    save({ state: 'moving', at: 1, why: 'a move', pairId: 'p', retirement: 'a' }),
+  );
+  for (const name of ['.', 'promotion.json', 'server.lock'])
+    expect((await stat(join(directory, 'promotion', name))).uid).toBe(4_711);
 });
 
 test('a marker counts only for its pair, and a damaged one retires the server', async () => {

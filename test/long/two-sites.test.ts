@@ -181,22 +181,30 @@ test('a planned move survives a kill of each process, and runs once at a time', 
   expect(without(acknowledged(), await bodiesIn(second, 'orders'))).toEqual([]);
 }, 600_000);
 
-test('a move has the last entries of an active server that is killed after its standby was retired', async () => {
-  const { pair, active, passive } = await protectedPair([...SECOND_SITE, QUEUE]);
-  const archive = await ArchiveUnderTest.start(pair);
-  const { publisher, acknowledged } = await startLoad(pair);
-  const file = join(pair.home, 'move.backup');
-  const flags = ['--planned', '--output', file, '--why', 'a test', '--confirm', 'move haprofile1'];
-  const moved = archive.run('promote', ...flags);
-  await pair.server(passive).line(/LS_PAIR_RETIRED/);
-  await stopServer(pair, active);
-  await publisher.end();
-  pair.start(active);
-  expect(await moved).toMatchObject({ code: 0 });
-  const second = await freshPair([QUEUE]);
-  await startRestored(second, file);
-  expect(without(acknowledged(), await bodiesIn(second, 'orders'))).toEqual([]);
-}, 600_000);
+test.each(['killed', 'frozen'])(
+  'a move has the last entries of an active server that is %s after its standby was retired',
+  async (fault) => {
+    const { pair, active, passive } = await protectedPair([...SECOND_SITE, QUEUE]);
+    const archive = await ArchiveUnderTest.start(pair);
+    const { publisher, acknowledged } = await startLoad(pair);
+    const file = join(pair.home, 'move.backup');
+    const flags = ['--planned', '--output', file, '--why', 'a test', '--confirm', 'move haprofile1'];
+    const moved = archive.run('promote', ...flags);
+    await pair.server(passive).line(/LS_PAIR_RETIRED/);
+    pair.server(active).kill(fault === 'killed' ? 'SIGKILL' : 'SIGSTOP');
+    await expect
+      .poll(async () => (await archive.run('status')).output)
+      .toContain('does not answer the archive');
+    if (fault === 'killed') pair.start(active);
+    else pair.server(active).kill('SIGCONT');
+    expect(await moved).toMatchObject({ code: 0 });
+    await publisher.end();
+    const second = await freshPair([QUEUE]);
+    await startRestored(second, file);
+    expect(without(acknowledged(), await bodiesIn(second, 'orders'))).toEqual([]);
+  },
+  600_000,
+);
 
 test('a server that the archive cannot reach is retired by the other one', async () => {
   const { pair, active } = await protectedPair(SECOND_SITE);

@@ -38,5 +38,6 @@ export async function bodiesIn(pair: PairUnderTest, queue: string): Promise<stri
   return output
     .split('\n')
     .filter((line) => line.startsWith('{'))
-    .map((line) => String(JSON.parse(line).body).trim());
+    .map((line) => JSON.parse(line).body)
+    .map((body) => (typeof body === 'string' ? body : Buffer.from(body.data, 'base64').toString()).trim());
 }
