@@ -21,6 +21,7 @@ const AREAS: Readonly<Record<string, Area>> = {
     packages: { xstate: ['machine', 'machine-setup', 'step', 'transition-table'], zlib: ['record'] },
   },
   'core/replication': { may: ['base', 'core/pair'], packages: { zlib: ['entry'] } },
+  'core/archive': { may: ['base', 'core/pair', 'core/replication'], packages: NONE },
   'core/witness': { may: ['base', 'core/pair'], packages: NONE },
   // Only hash functions, which are pure.
   'core/access': { may: ['base'], packages: { crypto: ['hashes'] } },
@@ -57,7 +58,7 @@ const AREAS: Readonly<Record<string, Area>> = {
     may: ['base', 'core', 'ports', 'runtime', 'io/tls-port'],
   },
   rescue: { may: ['base', 'core', 'ports', 'io'] },
-  archive: { may: ['base', 'core', 'ports', 'runtime/queues', 'io', 'admin', 'rescue'] },
+  archive: { may: ['base', 'core', 'ports', 'runtime/metadata', 'runtime/queues', 'io', 'admin', 'rescue'] },
   client: { may: ['base', 'core/mqtt'] },
   tasks: { may: [], packages: NONE },
   manual: { may: [], packages: { marked: ['page'], minisearch: ['search'] } },

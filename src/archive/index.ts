@@ -31,4 +31,3 @@ export type { TracedMessage } from './trace/search.ts';
 export { trace, type TraceReport } from './trace/trace.ts';
 export { withReplay, type Period, type Replay } from './replay/find-removed.ts';
 export { withLostMessages } from './replay/lost-messages.ts';
-export { nextStep, type Offering } from './next-step.ts';

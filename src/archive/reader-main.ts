@@ -2,14 +2,15 @@
 import { existsSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { errorText, unreachable } from '../base/index.ts';
+import { ignoreStopSignals } from '../io/platform/index.ts';
 import { readTimeline, timelinePath } from './directory.ts';
 import type { ReaderJob } from './reader.ts';
 import { indexMissing, indexNew } from './trace/build-index.ts';
 import { verifyBase } from './verify.ts';
 
 process.on('disconnect', () => process.exit(1));
-// A terminal or systemd sends these to all processes. The archive ends its readers itself, after its last entry.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
+// The archive ends its readers itself, after its last entry.
+ignoreStopSignals();
 setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
 
 let isFinishing = false;

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dateText, errorText, unreachable, type Clock, type Log } from '../base/index.ts';
+import { authorityOf, nextStep, type Offering, type Step } from '../core/archive/index.ts';
 import { higherOf } from '../core/pair/index.ts';
 import { platform } from '../io/platform/index.ts';
 import { writeWithIncrementalSync } from '../io/system/index.ts';
@@ -10,7 +11,6 @@ import { checkBackup, readBackupHead, type BackupHead } from '../rescue/index.ts
 import { readTimelines, requireSpace, UNFINISHED, type Timeline } from './directory.ts';
 import { storeEntries } from './entry-stream.ts';
 import { archiveError } from './errors.ts';
-import { authorityOf, nextStep, type Offering, type Step } from './next-step.ts';
 import type { Answer, ServerLink } from './server-link.ts';
 import { MismatchError, TimelineWriter, type NewBase } from './timeline-writer.ts';
 

@@ -1,10 +1,10 @@
 /** Where an archive gets its entries, what it deletes, and how it reads a stream and a moment. Source: docs/internals/archive.md. */
 import { describe, expect, test, vi } from 'vitest';
 import { storeEntries } from '../../src/archive/entry-stream.ts';
-import { nextStep } from '../../src/archive/next-step.ts';
 import { isBaseDue, nextDeletion } from '../../src/archive/retention.ts';
 import { ByteWriter } from '../../src/base/index.ts';
 import { parseBefore } from '../../src/cli/archive/moment.ts';
+import { nextStep } from '../../src/core/archive/index.ts';
 import { openEntry, sealEntry } from '../../src/core/replication/index.ts';
 
 describe('the next step', () => {

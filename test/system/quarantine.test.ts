@@ -1,5 +1,6 @@
 /**
- * A restored pair acts on nothing until an operator ends its quarantine. Source: docs/EMERGENCY.md.
+ * A restored pair acts on nothing until an operator ends its quarantine (rule Quarantine). Source:
+ * docs/EMERGENCY.md.
  *
  * @module-tag integration
  */

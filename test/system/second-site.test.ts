@@ -1,5 +1,5 @@
 /**
- * A second site takes over from a real pair. The long forms are in test/long/two-sites.test.ts. Source:
+ * A second site takes over from a real pair (rule Retire). The long forms are in test/long/two-sites.test.ts. Source:
  * docs/operate/second-site.md.
  *
  * @module-tag integration

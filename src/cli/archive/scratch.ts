@@ -1,8 +1,8 @@
 /** A directory for the temporary files of a command. They have messages, so even Ctrl-C must not leave them. */
-import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { UNFINISHED } from '../../archive/index.ts';
+import { removeAtExit } from '../../io/platform/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { onSignals, STOP_SIGNALS } from '../terminal/signals.ts';
@@ -16,7 +16,7 @@ export async function withScratch(
   const leaveSignals = onSignals(STOP_SIGNALS, leave, leave);
   try {
     const scratch = await mkdtemp(join(parent, `command${UNFINISHED}-`));
-    process.once('exit', () => rmSync(scratch, { recursive: true, force: true }));
+    removeAtExit(scratch);
     await work(scratch, leaveSignals);
   } catch (failure) {
     if (!(failure instanceof Error && 'errno' in failure)) throw failure;

@@ -220,6 +220,12 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   },
   {
     when: 'after',
+    condition: 'a script restores a backup',
+    todo: 'Add `--end-quarantine` to its `force-active`. A restored pair now starts in [quarantine](../EMERGENCY.md#quarantine).',
+    concerns: null,
+  },
+  {
+    when: 'after',
     condition: 'a script opens the pair by removing all rules',
     todo: 'Add `--open` to its last `rule remove`. Otherwise, the pair stays closed.',
     concerns: null,

@@ -32,6 +32,7 @@ export {
   PRIVATE_FILE,
   restrictToOwner,
 } from './private-files.ts';
+export { removeAtExit } from './remove-at-exit.ts';
 export { ignoreStopSignals } from './signals.ts';
 export { refusalOf, refusalUnlessLocal, requireFeature } from './unsupported.ts';
 export { userDirectory } from './user-directory.ts';

@@ -11,6 +11,14 @@ import { dropped } from '../../support/samples/forward-status.ts';
 import { active } from '../../support/samples/server-status.ts';
 import type { StateName } from '../../../src/base/index.ts';
 
+const PROFILE = {
+  server: 'primary',
+  access: {},
+  archives: {},
+  admin: { previews: 'show' },
+  ldap: { servers: [], base: '', domains: [] },
+};
+
 export class EndpointHarness {
   readonly events: EventPayload[] = [];
   readonly #server: ServerContext;
@@ -21,14 +29,10 @@ export class EndpointHarness {
     state: StateName = 'ACTIVE',
     queueMessages: object = {},
   ) {
+    // The test may change its profile later.
+    const profile = (context.profile ?? {}) as Record<string, unknown>;
+    for (const [key, value] of Object.entries(PROFILE)) profile[key] ??= value;
     this.#server = {
-      profile: {
-        server: 'primary',
-        access: {},
-        admin: { previews: 'show' },
-        ldap: { servers: [], base: '', domains: [] },
-        ...(context.profile as object | undefined),
-      },
       pair: { state, takesClients: serves(state) },
       status: { current: () => active, waitUntil: async (isSo: () => boolean) => isSo() },
       recorder: { emit: (event: EventPayload) => void this.events.push(event) },
@@ -70,6 +74,7 @@ export class EndpointHarness {
       clock: new SystemClock(),
       log: { write: () => undefined },
       ...context,
+      profile,
     } as unknown as ServerContext; // A request that needs another part fails.
   }
 

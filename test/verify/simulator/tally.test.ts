@@ -18,6 +18,7 @@ const run = (seed: number, more: Partial<RunSummary> = {}): RunSummary => ({
   forwards: {},
   jms: {},
   lasting: { runs: 1 },
+  archive: { traces: 2 },
   cpuMs: 500,
   ...more,
 });
@@ -31,6 +32,7 @@ test('the sum is the same in whatever order the runs end', () => {
     locks: { share: 2, witness: 1 },
     virtualHours: 3,
     lasting: { runs: 3 },
+    archive: { traces: 6 },
     cpuSeconds: 1.5,
     acknowledged: 30,
     delivered: 60,

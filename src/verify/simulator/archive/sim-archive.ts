@@ -2,8 +2,8 @@
  * An archive that follows a simulated pair, with the servers' own streams and backups, and the archive's own choice of
  * its next step. Now and then it is away, as after a crash or with a full disk. Source: docs/internals/archive.md.
  */
-import { nextStep, type Offering } from '../../../archive/index.ts';
 import { required, SERVERS } from '../../../base/index.ts';
+import { nextStep, type Offering } from '../../../core/archive/index.ts';
 import { viewEntries } from '../../../core/replication/index.ts';
 import { appliedEntries, offeredJournal } from '../../../runtime/replication/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';

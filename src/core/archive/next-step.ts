@@ -1,7 +1,7 @@
 /** Decides from the servers' offers where the next entries come from, or whether a new timeline must start. */
-import { seq, type EpochStart } from '../core/pair/index.ts';
-import { commonPoint, sharedEpochs, type JournalPosition } from '../core/replication/index.ts';
-import type { JournalOffer } from '../reports/index.ts';
+import { seq, type EpochStart } from '../pair/index.ts';
+import { commonPoint, sharedEpochs, type JournalPosition } from '../replication/index.ts';
+import type { JournalOffer } from '../../reports/index.ts';
 
 /** `pairId`: null if the archive is empty. `position`: null if it has no timeline to continue. */
 export type Held = Readonly<{ pairId: string | null; position: JournalPosition | null }>;
