@@ -30,6 +30,13 @@ const WHY_GAP = {
 
 type Server = Offering & Readonly<{ link: ServerLink }>;
 
+/** `watched` returns the same bytes, and notes when they arrive. */
+type Transfer = Readonly<{
+  signal: AbortSignal;
+  stop: () => void;
+  watched: (bytes: AsyncIterable<Buffer>) => AsyncIterable<Buffer>;
+}>;
+
 /** `completeAt`: it has everything that was acknowledged until then. */
 type FetchedBase = NewBase & Readonly<{ head: BackupHead; completeAt: number }>;
 
@@ -132,8 +139,9 @@ export class Receiver {
     const path = join(directory, name + UNFINISHED);
     for (const { link } of [...servers.filter(({ offer }) => offer.role === 'standby'), active])
       try {
-        return await this.#whileResponding(link, async (signal) => {
-          const bytes = await link.download('backup', signal);
+        const isAlive = (silentMs: number): boolean => typeof link.last !== 'string' || silentMs < STALLED_MS;
+        return await this.#transfer(isAlive, async ({ signal, watched }) => {
+          const bytes = watched(await link.download('backup', signal));
           // The copy is taken by now, and the active server's clock dates the entries.
           const at = (await this.exchange(active.link))?.offer.at;
           if (at === undefined) throw new Error('the active server is not responding');
@@ -177,25 +185,23 @@ export class Receiver {
     const { clock } = this.#deps;
     if (writer === null) return;
     const after = writer.position.last.seq;
-    let activeAt = clock.now();
-    const isUseful = (): boolean => {
+    let currentAt = clock.now();
+    const isUseful = (silentMs: number): boolean => {
       const step = this.#nextStep();
-      if (step.kind !== 'receive' || step.from.link !== link) return false;
-      if ((step.from.offer.journal?.appliedSeq ?? 0) <= writer.position.last.seq) activeAt = clock.now();
-      return clock.now() - activeAt < STALLED_MS;
+      if (step.kind === 'start' || step.kind === 'otherPair') return false;
+      // On a full line, the answers wait behind the stream. Ending it for that would discard each long entry.
+      if (!this.#servers().some((server) => server.link === link))
+        return silentMs < (step.kind === 'wait' ? STALLED_MS : FRESH_MS);
+      if (step.kind === 'wait' || step.from.link !== link) return false;
+      if ((step.from.offer.journal?.appliedSeq ?? 0) <= writer.position.last.seq) currentAt = clock.now();
+      return Math.min(silentMs, clock.now() - currentAt) < STALLED_MS;
     };
-    async function* noticed(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-      for await (const chunk of bytes) {
-        activeAt = clock.now();
-        yield chunk;
-      }
-    }
     try {
-      await this.#while(isUseful, async (signal, stop) => {
+      await this.#transfer(isUseful, async ({ signal, stop, watched }) => {
         const bytes = await link.download({ after }, signal).catch(() => null);
         if (bytes === null) return;
         await storeEntries(
-          noticed(bytes),
+          watched(bytes),
           async (entries) => {
             if (entries.length > 0) await writer.append(entries);
             this.failure = null;
@@ -232,20 +238,24 @@ export class Receiver {
     log.write({ level: 'warn', code: 'LS_ARCHIVE_GAP', text });
   }
 
-  #whileResponding<T>(link: ServerLink, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    return this.#while(() => typeof link.last !== 'string', work);
-  }
-
-  /** Aborts the work as soon as it is no longer wanted, and whatever it has left open afterwards. */
-  async #while<T>(
-    isWanted: () => boolean,
-    work: (signal: AbortSignal, stop: () => void) => Promise<T>,
+  /** Aborts the work as soon as it is no longer wanted, and whatever it has left open afterwards. `silentMs`: since its last bytes. */
+  async #transfer<T>(
+    isWanted: (silentMs: number) => boolean,
+    work: (transfer: Transfer) => Promise<T>,
   ): Promise<T> {
+    const { clock, signal } = this.#deps;
     const controller = new AbortController();
     const stop = (): void => controller.abort();
-    const timer = setInterval(() => (isWanted() && !this.#deps.signal.aborted) || stop(), WATCH_MS);
+    let bytesAt = clock.now();
+    async function* watched(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+      for await (const chunk of bytes) {
+        bytesAt = clock.now();
+        yield chunk;
+      }
+    }
+    const timer = setInterval(() => (isWanted(clock.now() - bytesAt) && !signal.aborted) || stop(), WATCH_MS);
     try {
-      return await work(controller.signal, stop);
+      return await work({ signal: controller.signal, stop, watched });
     } finally {
       clearInterval(timer);
       stop();
