@@ -1,6 +1,7 @@
 /**
- * The archive of each format can be restored. To make one, start `lockstep pair --temporary --archive`, retain `first` and then `second` on
- * the topic `state`, and pack the archive's directory.
+ * The archive of each format can be restored and traced. To make one, start `lockstep pair --temporary --archive`, and retain `first`
+ * and then `second` on the topic `state`. Import a message with the ID A-4711 into a queue and consume it, and then one with A-4712 and
+ * purge it. When both have a trace, pack `archive.format` and the timeline.
  *
  * @module-tag slow
  */
@@ -14,13 +15,14 @@ import {
   findTarget,
   readTimelines,
   requireArchive,
+  trace,
   verifyTimeline,
   type Before,
 } from '../../src/archive/index.ts';
 import { withRestoredState } from '../../src/archive/restored-state.ts';
 
 test.each(Array.from({ length: FORMAT }, (_, n) => n + 1))(
-  'an archive of format %i gives each moment',
+  'an archive of format %i gives each moment and each trace',
   async (format) => {
     const directory = await mkdtemp(join(tmpdir(), 'lockstep-archive-'));
     onTestFinished(() => rm(directory, { recursive: true }));
@@ -40,5 +42,21 @@ test.each(Array.from({ length: FORMAT }, (_, n) => n + 1))(
     };
     const last = await stateAt(null);
     expect([last.text, (await stateAt({ entry: last.entry })).text]).toEqual(['second', 'first']);
+
+    const expectTraces = async (): Promise<void> => {
+      for (const [value, ...types] of [
+        ['A-4711', 'sent', 'queued', 'delivered', 'acknowledged'],
+        ['A-4712', 'sent', 'queued', 'purged'],
+      ]) {
+        const { messages } = await trace(directory, { value, conditions: {}, count: 2, withBody: false });
+        expect(messages.map(({ events }) => events.map(({ type }) => type))).toEqual([types]);
+      }
+    };
+    await expectTraces();
+    // That has used the stored index. Without it, the traces come from the trail.
+    const { indexes } = timelines[0];
+    expect((await readTimelines(directory))[0].indexes).toEqual(indexes);
+    for (const { path } of indexes) await rm(path);
+    await expectTraces();
   },
 );

@@ -27,6 +27,7 @@ public class ActiveMqPrograms {
     factory = new ActiveMQConnectionFactory(args[1]);
     if (args[0].equals("spring")) spring(Integer.parseInt(args[2]));
     else if (args[0].equals("tracked")) tracked(args[1], Integer.parseInt(args[2]));
+    else if (args[0].equals("replayed")) replayed(Integer.parseInt(args[2]));
     else bridge(args[1], Integer.parseInt(args[2]));
     System.exit(0);
   }
@@ -86,6 +87,25 @@ public class ActiveMqPrograms {
     System.out.println("redelivered " + strict.createConsumer(strict.createQueue("prefetched")).receive().getJMSRedelivered());
     strict.commit();
     connection.close();
+  }
+
+  /** Sends and consumes this many orders, and then consumes as many again on the same connection. */
+  static void replayed(int count) throws Exception {
+    Session session = sessionOf(factory.createConnection());
+    Queue queue = session.createQueue("orders");
+    for (int n = 0; n < count; n += 1) session.createProducer(queue).send(session.createTextMessage("" + n));
+    MessageConsumer consumer = session.createConsumer(queue);
+    for (String round : List.of("sent", "replayed")) {
+      var texts = new ArrayList<String>();
+      var ids = new HashSet<String>();
+      while (texts.size() < count) {
+        var message = (TextMessage) consumer.receive();
+        texts.add(message.getText());
+        ids.add(message.getJMSMessageID());
+      }
+      System.out.println(round + " " + texts + " with " + ids.size() + " IDs");
+    }
+    session.close();
   }
 
   /** Non-persistent messages go one at a time to a consumer that shows repeats. The producer causes its first reconnection itself. */
