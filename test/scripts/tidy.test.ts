@@ -255,7 +255,7 @@ test('a rule that is cited nowhere in src or in test is found', async () => {
 test('the rules of the protocol page are found by their bold names', async () => {
   const page = await readFile(join(projectDirectory, 'src/core/pair/PROTOCOL.md'), 'utf8');
   const names =
-    'Ack Write Witness Refill Renew Claim Relief Turn Consent Shrink Resume Progress Stall Crawl Yield Grow Fence Tail Repair Halt Cut Stop Formats None Clear Force Replace Secret Keeper';
+    'Ack Write Witness Refill Renew Claim Relief Turn Consent Shrink Resume Progress Stall Crawl Yield Grow Fence Tail Repair Halt Cut Stop Formats None Clear Force Quarantine Replace Retire Secret Keeper';
   expect(
     rulesIn(page)
       .map(({ name }) => name)

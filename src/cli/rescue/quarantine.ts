@@ -23,7 +23,7 @@ export function addQuarantineCommand(program: Command): void {
       const report = await fetchReport(await serversOf(flags.on, flags));
       console.log(flags.json === true ? jsonText(report) : screen(report, false));
     });
-  ownServerCommand(group, 'end', 'list what is overdue, and let the pair serve')
+  ownServerCommand(group, 'end', 'let the pair serve, after a list of what is overdue')
     .option(
       '--clients-only',
       'for a rehearsal: start no forwards, services, triggers or floating addresses',

@@ -84,6 +84,7 @@ export class Scene {
       reportViolation: (what) => this.breaks('clients see what MQTT promises', what),
     });
     this.checkers = allCheckers({
+      actions: null,
       archive: null,
       pair: this.pair,
       traffic: this.traffic,
