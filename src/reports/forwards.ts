@@ -8,7 +8,7 @@ export const forwardSchema = z.object({
   state: z
     .enum(['runs', 'waits', 'stopped', 'paused', 'leftOver', 'stands by'])
     .describe(
-      'runs: messages are leaving, or none are queued. waits: it is not connected or no message leaves, and it retries. stopped: it retries too, but an operator has to fix the cause. leftOver: it is no longer in any profile. stands by: the other server forwards.',
+      'runs: messages are leaving, or none are queued. waits: it is not connected or no message leaves, and it retries. stopped: it retries too, but an operator has to fix the cause. leftOver: it is no longer in any profile. stands by: the other server forwards, or the pair is in quarantine.',
     ),
   since: timestamp,
   to: z.string().nullable().describe('The address in use, without user, path and password.'),

@@ -252,8 +252,11 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   };
   const { memory } = deps;
   const caKey = new CaKey({ ...common, profileFile: deps.source.file });
+  // A server that is catching up may not know of a quarantine yet.
+  const mayConnect = (): boolean => quarantine.current === null && pair.state !== 'PASSIVE_SYNC';
   const doctor = openDoctor({
     ...common,
+    mayConnect,
     peerHost: () => deps.machines.peerAddress.host,
     openLineProbe: deps.openLineProbe,
     caKey: () => caKey.state(),
@@ -430,6 +433,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   const readiness = new ReadinessMonitor({
     ...common,
     directory,
+    mayConnect,
     next: settings.next,
     certificates: deps.clients.certificatesByListener,
   });

@@ -71,7 +71,7 @@ const SHAPES: Readonly<Record<ForwardRow['state'], 'on' | 'off' | 'wrong'>> = {
 export const ForwardState = ({ forward }: Readonly<{ forward: ForwardRow }>): JSX.Element => (
   <>
     <StateLabel shape={SHAPES[forward.state]}>
-      {forward.state === 'stands by'
+      {forward.state === 'stands by' && forward.why === ''
         ? 'no server is active'
         : withInstanceHint(forwardStateText(forward, Date.now()))}
     </StateLabel>

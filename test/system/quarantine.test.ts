@@ -143,6 +143,59 @@ test('a restored pair acts on nothing, also after a restart and a takeover, unti
   await expectEqualStores(pair);
 }, 180_000);
 
+test('in a quarantine, operators control forwards and servers, and not even the standby connects to other systems', async () => {
+  const forwards = (url: string): string[] => [
+    `forwards.erp={from: orders, to: "${url}/erp"}`,
+    `forwards.mes={from: orders, to: "${url}/mes"}`,
+  ];
+  const first = await protectedPair([
+    ...forwards('http://127.0.0.1:9'),
+    'forwards.old={from: orders, to: "http://127.0.0.1:9"}',
+  ]);
+  const device = await clientOf(first.pair, first.active);
+  for (const body of ['a', 'b']) await device.publishAsync('orders', body, { qos: 1 });
+  await device.endAsync();
+  const file = join(first.pair.home, 'pair.backup');
+  expect(await first.pair.run('backup --on', first.active, ['--output', file])).toMatchObject({ code: 0 });
+  await kill(first.pair, ...SERVERS);
+
+  const { url, paths, connections } = await production();
+  const pair = await freshPair([
+    ...forwards(url),
+    `triggers.all={on: order, webhook: {url: "${url}/trigger"}}`,
+  ]);
+  expect(await pair.run('restore', 'primary', [file])).toMatchObject({ code: 0 });
+  await startByForce(pair, 'primary', []);
+  const succeed = async (command: string, ...more: string[]): Promise<string> => {
+    const result = await pair.run(command, 'primary', more);
+    expect(result, result.output).toMatchObject({ code: 0 });
+    return result.output;
+  };
+  await succeed('forward pause erp --why repeats --on');
+  await succeed('forward skip mes --count 1 --yes --on');
+  await succeed('forward end old --yes --on');
+  await succeed('switchover --on');
+  await pair.waitUntilProtected();
+  expect((await pair.run('forward list --on', 'primary')).output).toMatch(
+    /erp +paused by.*repeats[^]*mes +off until the quarantine ends/,
+  );
+  await succeed('stop', '--if-safe');
+  await pair.server('primary').ended;
+  pair.start('primary');
+  await pair.waitUntilProtected();
+  await expect(clientOf(pair, 'secondary')).rejects.toThrow(/ECONNREFUSED/);
+  expect(connections()).toBe(0);
+
+  await succeed('quarantine end --yes --on');
+  await expect
+    .poll(async () => (await pair.client('secondary').get('/forwards')).forwards)
+    .toMatchObject([
+      { name: 'erp', state: 'paused', waiting: 2 },
+      { name: 'mes', waiting: 0, sent: 1, aside: 1 },
+    ]);
+  expect(paths).not.toContain('/erp');
+}, 180_000);
+
 test('a store at the same entry as the backup gets the quarantine too, and the last release refuses the restored store', async () => {
   const { pair, active } = await protectedPair();
   const file = join(pair.home, 'pair.backup');

@@ -158,9 +158,9 @@ function peerText({ peer: { state, since, missedHeartbeats, isStopped } }: Serve
 }
 
 function forwardStatusText(forward: NonNullable<ServerStatus['forwards']>[number]): string {
-  const { name, state, unreachable } = forward;
+  const { name, unreachable } = forward;
   if (unreachable !== null) return `${name} could not take over: ${unreachable}`;
-  return `${name} ${state === 'stands by' ? 'standby' : forwardText(forward, Date.now())}`;
+  return `${name} ${forwardText(forward, Date.now())}`;
 }
 
 const addressesText = (addresses: NonNullable<ServerStatus['addresses']>): string =>

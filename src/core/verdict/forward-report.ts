@@ -51,7 +51,7 @@ export function forwardStateText(forward: Forward, now: number): string {
     case 'leftOver':
       return why;
     case 'stands by':
-      return 'standby';
+      return why === '' ? 'standby' : why;
   }
 }
 

@@ -24,6 +24,8 @@ export type PluginHost = Readonly<{
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'countPurged' | 'forget' | 'onEnded'>;
   ensureQueue: Destinations['ensureQueue'];
   pairLabel: () => string;
+  /** True while this server is active, and the pair is in quarantine. */
+  isActiveInQuarantine: () => boolean;
   log: Log;
 }>;
 

@@ -365,6 +365,7 @@ export class ServerCore {
         intake: jms.intake(),
         amqp: settings.amqp,
         pairLabel: pair,
+        isActiveInQuarantine: () => this.connections.isOpen && this.quarantine.current !== null,
         log,
       });
       attached.push(one);

@@ -51,6 +51,7 @@ import { checkDirectory } from './directory-checks.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LineTest } from './line-test.ts';
 import { LockHolder, testLock } from './lock-test.ts';
+import type { ProbeScope } from './probe-checks.ts';
 
 const SUBJECT = 'doctor';
 /** Enough for several checks that may hang for 5 s each, on a busy machine. */
@@ -123,10 +124,10 @@ export class Doctor {
   }
 
   /** Checks this machine, without the checks that the server repeats all the time. */
-  async quickCheck(): Promise<readonly Finding[]> {
+  async quickCheck(probes: ProbeScope): Promise<readonly Finding[]> {
     const profile = this.#deps.running.current;
     const running = { healthChecks: [], certificates: [], addresses: [] };
-    const { findings } = await examineMachine({ profile, running, isQuick: true, probes: 'forwards' });
+    const { findings } = await examineMachine({ profile, running, isQuick: true, probes });
     return [...findings, ...(await checkDirectory(profile))];
   }
 

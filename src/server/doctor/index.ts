@@ -10,14 +10,16 @@ export { PauseMonitor } from './pause-monitor.ts';
 
 export type OpenDoctor = Pick<Doctor, 'examine'> & Readonly<{ close: () => void }>;
 
-/** Must be called before the pair starts. */
+/** Must be called before the pair starts. `mayConnect`: false while other systems must see no scheduled check. */
 export function openDoctor(
-  deps: DoctorDeps & Pick<ScheduledChecksDeps, 'emit' | 'guard' | 'log'>,
+  deps: DoctorDeps &
+    Pick<ScheduledChecksDeps, 'emit' | 'guard' | 'log'> &
+    Readonly<{ mayConnect: () => boolean }>,
 ): OpenDoctor {
   const { profile, certificates, emit, guard, clock, log } = deps;
   const doctor = new Doctor(deps);
   const scheduledChecks = new ScheduledChecks({
-    check: () => doctor.quickCheck(),
+    check: () => doctor.quickCheck(deps.mayConnect() ? 'forwards' : 'files'),
     certificates,
     storedEvents: async () =>
       parseEvents((await readEventFile(profile.store.path).catch(() => Buffer.alloc(0))).toString('utf8')),

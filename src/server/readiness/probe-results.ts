@@ -37,8 +37,8 @@ export class ProbeResults {
     this.#clock = clock;
   }
 
-  /** Starts the probes that are due. */
-  update(profile: Profile, isStandby: boolean): void {
+  /** Starts the probes that are due. `mayConnect`: also those of other systems. */
+  update(profile: Profile, isStandby: boolean, mayConnect = true): void {
     if (profile !== this.#profile) {
       const kept = profile.pair.secret === this.#profile?.pair.secret ? this.#entries : [];
       const before = new Map(kept.map(({ probe, result }) => [probe.key, result]));
@@ -54,7 +54,8 @@ export class ProbeResults {
       if (entry.probe.kind !== 'compared' && !isStandby) {
         entry.result = null;
         entry.schedule = { is: 'due', at: 0 };
-      } else if (entry.schedule.at <= this.#clock.now()) void this.#run(entry, profile.pair.secret);
+      } else if (entry.schedule.at <= this.#clock.now() && (mayConnect || !isRemote(entry)))
+        void this.#run(entry, profile.pair.secret);
     }
   }
 

@@ -40,6 +40,8 @@ export type ReadinessDeps = Readonly<{
   certificates: ReadonlyMap<string, Certificates>;
   directory: Pick<DirectoryService, 'status' | 'probeSoon'>;
   pair: Pick<PairDriver, 'state' | 'peerHello' | 'health'>;
+  /** False while other systems must see no connection. */
+  mayConnect: () => boolean;
   rpc: Pick<PeerRpc, 'handle' | 'request'>;
   guard: Pick<CheckGuard, 'run'>;
   clock: Clock;
@@ -117,8 +119,10 @@ export class ReadinessMonitor {
   }
 
   async #update(): Promise<void> {
-    const { running, guard } = this.#deps;
-    await guard.run('files and programs', () => this.#probes.update(running.current, this.#isStandby));
+    const { running, mayConnect, guard } = this.#deps;
+    await guard.run('files and programs', () =>
+      this.#probes.update(running.current, this.#isStandby, mayConnect()),
+    );
     await this.#check('listeners', () => this.#listenersMismatch());
     await this.#check('ldap', () => this.#ldapMismatch());
     void guard.run('report to the other server', () => this.#exchange.update());

@@ -43,6 +43,7 @@ async function twoServers() {
     const probeSoon = vi.fn();
     const monitor = new ReadinessMonitor({
       ...{ profile, certificates, guard, clock, next: () => profile, running: { current: profile } },
+      mayConnect: () => true,
       directory: { status: { state: 'up', why: '' }, probeSoon },
       pair: { state, health, peerHello: { incarnation: 'run' } } as ReadinessDeps['pair'],
       rpc: {

@@ -28,8 +28,15 @@ const onlyFetches = (forward: Forward | undefined): boolean =>
 export class ForwardAdmin {
   readonly #forwards: ForwardManager;
   readonly #drops: Pick<DropTotals, 'sinceActive' | 'forget'>;
+  /** No forward runs then, but operators can decide what each will do afterwards. */
+  readonly #isActiveInQuarantine: () => boolean;
 
-  constructor(forwards: ForwardManager, drops: Pick<DropTotals, 'sinceActive' | 'forget'>) {
+  constructor(
+    forwards: ForwardManager,
+    drops: Pick<DropTotals, 'sinceActive' | 'forget'>,
+    isActiveInQuarantine: () => boolean,
+  ) {
+    this.#isActiveInQuarantine = isActiveInQuarantine;
     this.#forwards = forwards;
     this.#drops = drops;
   }
@@ -53,7 +60,8 @@ export class ForwardAdmin {
 
   async pause(name: string, by: string, why: string): Promise<RefusalReason> {
     const { running, sources } = this.#forwards;
-    if (!running.has(name)) return this.#whyNotRunning(name);
+    const refusal = this.#whyNotControllable(name);
+    if (refusal !== null) return refusal;
     await this.#forwards.metadataOf(name).update({ pause: { by, why, at: this.#now() } });
     // A change of the profile may have replaced the forwarder meanwhile.
     if (sources.get(name) === null) running.get(name)?.pause();
@@ -64,7 +72,8 @@ export class ForwardAdmin {
 
   async resume(name: string): Promise<RefusalReason> {
     const { running, sources } = this.#forwards;
-    if (!running.has(name)) return this.#whyNotRunning(name);
+    const refusal = this.#whyNotControllable(name);
+    if (refusal !== null) return refusal;
     await this.#forwards.metadataOf(name).update({ pause: null });
     if (this.#forwards.isServing) sources.update();
     running.get(name)?.resume();
@@ -73,10 +82,10 @@ export class ForwardAdmin {
 
   /** Keeps the forward from sending until `release`, so that messages can be set aside. Null if it has no backlog here. */
   holdBacklog(name: string): HeldBacklog | null {
-    const { deps, isServing, running, skipping, sources } = this.#forwards;
+    const { deps, running, skipping, sources } = this.#forwards;
     const { broker } = deps;
     const backlog = backlogOf(broker, deps.forwards(), name);
-    if (!isServing || backlog === null) return null;
+    if (!this.#isActive() || backlog === null) return null;
     const skips = skipping.get(name) ?? new Set();
     const held: HeldBacklog = {
       queue: backlog.name,
@@ -98,10 +107,10 @@ export class ForwardAdmin {
 
   /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
   async end(name: string, tally?: MessageTally): Promise<RefusalReason> {
-    const { deps, context, isServing, running } = this.#forwards;
+    const { deps, context, running } = this.#forwards;
     if (Object.hasOwn(deps.forwards(), name))
       return `forward ${name} is in the profile. Remove it there, and run \`lockstep apply\` first`;
-    if (!isServing) return NOT_ACTIVE;
+    if (!this.#isActive()) return NOT_ACTIVE;
     if (running.has(name)) return `forward ${name} is still stopping. Try again in a few seconds`;
     if (deps.broker.queues.get(forwardQueueName(name)) === null) return `there is no forward ${name}`;
     const queues = [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)];
@@ -183,7 +192,7 @@ export class ForwardAdmin {
       stopped: failure?.why ?? '',
       paused: whyPaused,
       leftOver: 'it is in no profile any more',
-      'stands by': '',
+      'stands by': this.#isActive() ? 'off until the quarantine ends' : '',
     }[state];
     const cleanUp = (queue?.length ?? 0) + aside > 0 ? 'Remove its messages' : 'Take it off the list';
     const todo = state === 'leftOver' ? `${cleanUp} with \`lockstep forward end ${name}\`.` : '';
@@ -216,8 +225,8 @@ export class ForwardAdmin {
   #stateOf(name: string): ForwardState {
     const { deps, running, isServing } = this.#forwards;
     if (!Object.hasOwn(deps.forwards(), name)) return 'leftOver';
+    if (this.#isActive() && this.#forwards.metadataOf(name).content.pause !== null) return 'paused';
     if (!isServing) return 'stands by';
-    if (this.#forwards.metadataOf(name).content.pause !== null) return 'paused';
     const forwarder = running.get(name);
     const failure = this.#inputFailure(name);
     if (failure === null && forwarder?.health.isRunning === true) return 'runs';
@@ -237,9 +246,15 @@ export class ForwardAdmin {
     return onlyFetches(forward) && health?.isConnected === true ? health.refusal : sources.failureOf(name);
   }
 
-  #whyNotRunning(name: string): string {
-    if (!Object.hasOwn(this.#forwards.deps.forwards(), name)) return `the profile has no forward ${name}`;
-    return NOT_ACTIVE;
+  #isActive(): boolean {
+    return this.#forwards.isServing || this.#isActiveInQuarantine();
+  }
+
+  #whyNotControllable(name: string): RefusalReason {
+    const { deps, running } = this.#forwards;
+    if (running.has(name)) return null;
+    if (!Object.hasOwn(deps.forwards(), name)) return `the profile has no forward ${name}`;
+    return this.#isActiveInQuarantine() ? null : NOT_ACTIVE;
   }
 
   #now(): number {

@@ -66,7 +66,7 @@ export class ForwardsPlugin implements ServerPlugin {
       context,
     );
     this.#manager = forwards;
-    this.#admin = new ForwardAdmin(forwards, host.drops);
+    this.#admin = new ForwardAdmin(forwards, host.drops, host.isActiveInQuarantine);
     return forwards;
   }
 }

@@ -94,7 +94,7 @@ export class MemoryPair {
   }
 
   get admin(): ForwardAdmin {
-    return new ForwardAdmin(this.forwards, this.drops, () => null);
+    return new ForwardAdmin(this.forwards, this.drops, () => false);
   }
 
   /** Returns the dead letters of this queue to it, as an operator's command does. Resolves with their number. */
@@ -135,7 +135,7 @@ export class MemoryPair {
   standbyAdmin(): ForwardAdmin {
     const [active, other] = this.#brokers;
     const { forwards, drops } = this.#server([other, active]);
-    return new ForwardAdmin(forwards, drops, () => null);
+    return new ForwardAdmin(forwards, drops, () => false);
   }
 
   /** Codes of warnings in the log, and the texts of other lines. */
