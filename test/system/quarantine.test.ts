@@ -102,6 +102,8 @@ test('a restored pair acts on nothing, also after a restart and a takeover, unti
     text: expect.stringMatching(/^DOWN.*in quarantine/),
     todo: expect.stringContaining('lockstep quarantine end'),
   });
+  for (const command of ['service list', 'service stop job', 'trigger list', 'trigger test all'])
+    expect((await pair.run(`${command} --on`, 'primary')).output).toContain('off until the quarantine ends');
   expect(await pair.run('queue purge junk --yes --on', 'primary')).toMatchObject({ code: 0 });
   expect(await lengthsOn(pair, 'secondary')).toMatchObject({ orders: 3, wills: 0, junk: 0 });
   const unconfirmed = await pair.run('quarantine end --on', 'primary');

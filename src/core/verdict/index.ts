@@ -52,4 +52,4 @@ export {
 export { BEFORE_FORCE_TEXT, BRANCH_STATE_TEXTS, BRANCH_STATES, BRANCH_WARNINGS } from './branch-report.ts';
 export { upgradeObstacleText, upgradeRefusalText } from './upgrade-report.ts';
 export { archiveLagMs } from './archive-problems.ts';
-export { quarantineText } from './quarantine-report.ts';
+export { offInQuarantine, quarantineText } from './quarantine-report.ts';

@@ -13,6 +13,9 @@ export const quarantineText = ({
   todo: 'If this pair is to be in production, run lockstep quarantine end. It first lists what is overdue.',
 });
 
+export const offInQuarantine = (what: 'services' | 'triggers'): string =>
+  `${what} are off until the quarantine ends. \`lockstep quarantine show\` lists them`;
+
 export const QUARANTINE_PROBLEMS = problemsOf(wholePair, {
   // Without clients, the verdict says it.
   quarantine: problem({

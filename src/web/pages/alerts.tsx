@@ -84,7 +84,12 @@ function Alerts(): JSX.Element {
   return (
     <Card title="Triggers" isStale={areAlertsStale}>
       {data === null ? <p class="soft">Not known yet.</p> : null}
-      {data?.triggers.length === 0 ? <p>The profile names no triggers, so nobody gets alerts.</p> : null}
+      {data?.triggers.length === 0 ? (
+        <p>
+          {data.isQuarantined ? 'The pair is in quarantine' : 'The profile names no triggers'}, so nobody gets
+          alerts.
+        </p>
+      ) : null}
       {rows.length === 0 ? null : <DataTable isEven columns={ALERTS} rows={rows} keyOf={nameOf} />}
       <div class="stack browse">
         <details>

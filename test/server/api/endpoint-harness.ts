@@ -61,6 +61,7 @@ export class EndpointHarness {
       clientWaits: { ofEach: async () => () => null },
       settings: { differs: () => false },
       access: { mayDeny: false },
+      quarantine: { current: null },
       guard: { failures: [] },
       readiness: { whyUnready: () => new Map() },
       amqp: { size: 0, clients: () => [], clientsOf: () => [] },

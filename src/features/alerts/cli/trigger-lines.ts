@@ -4,6 +4,7 @@ import type { ResponseOf } from '../../../cli/target-options.ts';
 export type TriggersListing = ResponseOf<'GET /triggers'>;
 import { dateText, type ServerName } from '../../../base/index.ts';
 import { wrapLines, WIDTH } from '../../../cli/terminal/wrap.ts';
+import { offInQuarantine } from '../../../core/verdict/index.ts';
 
 /** Null if a server is not responding, or runs a release without this list. */
 export type BothTriggerListings = Readonly<Record<ServerName, TriggersListing | null>>;
@@ -20,7 +21,8 @@ export function triggerLines({ primary, secondary }: BothTriggerListings): strin
     .sort((a, b) => Number(b.isServing) - Number(a.isServing))
     .flatMap(({ triggers }) => triggers);
   const names = [...new Set(all.map(({ name }) => name))];
-  if (names.length === 0) return ['the profile has no triggers'];
+  if (names.length === 0)
+    return [listings[0]?.isQuarantined ? offInQuarantine('triggers') : 'the profile has no triggers'];
   return names.flatMap((name) => linesOf(all.filter((row) => row.name === name)));
 }
 

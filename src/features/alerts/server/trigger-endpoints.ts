@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { listOf, resultSchema, timestamp } from '../../../admin/index.ts';
 import { exactDurationText } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
+import { offInQuarantine } from '../../../core/verdict/index.ts';
 import { MUTE_MS_MAX, MUTES_KEY, mutesText, type Mutes } from '../core/index.ts';
 import { triggerApiErrors } from '../../../server/errors.ts';
 import { triggerSchema } from '../../../reports/index.ts';
@@ -20,8 +21,13 @@ export const triggersEndpoint = endpoint({
   responseSchema: z.object({
     isServing: z.boolean(),
     triggers: listOf(triggerSchema),
+    isQuarantined: z.boolean().optional().describe('True: the pair is in quarantine, so the list is empty.'),
   }),
-  handle: ({ pair, triggers }) => ({ isServing: serves(pair.state), triggers: triggers.list() }),
+  handle: ({ pair, triggers, quarantine }) => ({
+    isServing: serves(pair.state),
+    triggers: triggers.list(),
+    ...(quarantine.current && { isQuarantined: true }),
+  }),
 });
 
 export const triggerTestEndpoint = endpoint({
@@ -29,7 +35,8 @@ export const triggerTestEndpoint = endpoint({
   meaning: 'Sends a test to all recipients of a trigger.',
   requestSchema: z.object({ name: z.string().min(1) }),
   responseSchema: resultSchema({ ways: listOf(z.object({ way: z.string(), why: z.string().nullable() })) }),
-  handle: async ({ triggers }, { name }) => {
+  handle: async ({ triggers, quarantine }, { name }) => {
+    if (quarantine.current !== null) return refusedInThisState(offInQuarantine('triggers'));
     const found = await triggers.sendTest(name);
     if (found === null) return refusedInThisState(`the profile of this server has no trigger ${name}`);
     const ways = found.map(({ way, delivery }) => ({

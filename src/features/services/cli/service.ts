@@ -27,6 +27,7 @@ import {
   type TargetOptions,
   type ResponseOf,
 } from '../../../cli/target-options.ts';
+import { offInQuarantine } from '../../../core/verdict/index.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
 type ServicesListing = ResponseOf<'GET /services'>;
@@ -123,7 +124,10 @@ type Listings = Readonly<Record<ServerName, ServicesListing | null>>;
 function linesOf({ primary, secondary }: Listings): string[] {
   const rows = (listing: ServicesListing | null): readonly ServiceRow[] => listing?.services ?? [];
   const names = [...new Set([...rows(primary), ...rows(secondary)].map(({ name }) => name))];
-  if (names.length === 0) return ['the profile has no services'];
+  if (names.length === 0)
+    return [
+      (primary ?? secondary)?.isQuarantined ? offInQuarantine('services') : 'the profile has no services',
+    ];
   const width = Math.max(...names.map(({ length }) => length));
   const on = (listing: ServicesListing | null, name: string): string => {
     const row = rows(listing).find((one) => one.name === name);

@@ -2,8 +2,14 @@
 import * as z from 'zod';
 import { listOf, resultSchema } from '../../../admin/index.ts';
 import { serves } from '../../../core/pair/index.ts';
+import { offInQuarantine } from '../../../core/verdict/index.ts';
 import { serviceApiErrors } from '../../../server/errors.ts';
-import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
+import {
+  doneResult,
+  endpoint,
+  refusedInThisState,
+  refusedResult,
+} from '../../../server/api/admin-endpoint.ts';
 import { serviceSchema } from '../../../reports/index.ts';
 
 export const servicesEndpoint = endpoint({
@@ -12,12 +18,17 @@ export const servicesEndpoint = endpoint({
   responseSchema: z.object({
     isServing: z.boolean(),
     services: listOf(serviceSchema),
+    isQuarantined: z.boolean().optional().describe('True: the pair is in quarantine, so the list is empty.'),
     member: z
       .object({ name: z.string(), registry: z.string(), silence: z.string().nullable() })
       .optional()
       .describe('Only on a member.'),
   }),
-  handle: ({ pair, services }) => ({ isServing: serves(pair.state), services: services.statuses }),
+  handle: ({ pair, services, quarantine }) => ({
+    isServing: serves(pair.state),
+    services: services.statuses,
+    ...(quarantine.current && { isQuarantined: true }),
+  }),
 });
 
 export const serviceCommandEndpoint = endpoint({
@@ -33,7 +44,8 @@ export const serviceCommandEndpoint = endpoint({
   // A service of the registry may run on either server.
   needsActive: ({ type }) => type !== 'move',
   event: ({ type, name, why }) => ({ order: 'service', why: `${type} ${name}: ${why}` }),
-  handle: async ({ profile, services, clock }, { type, name, why }, { principal }) => {
+  handle: async ({ profile, services, quarantine, clock }, { type, name, why }, { principal }) => {
+    if (quarantine.current !== null) return refusedInThisState(offInQuarantine('services'));
     if (type === 'move')
       return services.giveUp(name)
         ? doneResult({})
