@@ -52,6 +52,8 @@ export async function withRestoredState<T>(
   request: StateRequest,
   use: (state: RestoredState) => T | Promise<T>,
 ): Promise<T> {
+  // LMDB maps its lock file, and on a full disk its first access ends the process.
+  await requireSpace(request.scratch, 0);
   const directory = await mkdtemp(join(request.scratch, `state${UNFINISHED}-`));
   try {
     const store = await openLmdbState(join(directory, 'state'));

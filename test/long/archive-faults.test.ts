@@ -64,9 +64,14 @@ test('after a kill at any write, it can restore all that it has reported, and co
           `--trace=${call}`,
           `--inject=${call}:signal=KILL:when=${nth}`,
         ];
-        const { ended } = archive.serve(...FLAGS);
+        const served = archive.serve(...FLAGS);
         archive.inside = [];
-        if ((await Promise.race([ended, sleep(8_000, null)])) === 'SIGKILL') kills.atWrite += 1;
+        // The start takes long under strace, so the time for its writes begins after that.
+        const idle = served.line(/follows/).then(
+          () => sleep(6_000, null),
+          () => served.ended,
+        );
+        if ((await Promise.race([served.ended, idle])) === 'SIGKILL') kills.atWrite += 1;
         await archive.end('SIGKILL');
         const timelines = await readTimelines(archive.directory).catch(() => []);
         if (timelines.length === 0) continue;
