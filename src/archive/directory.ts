@@ -27,7 +27,10 @@ const factsSchema = z.object({
   shortenedAt: timestamp.nullable(),
 });
 export type TimelineFacts = Readonly<z.infer<typeof factsSchema>>;
-type Check = Readonly<z.infer<typeof archiveCheckSchema>>;
+
+/** `isChainBroken`: the base backup may be whole, but the entries after it are not. */
+const checkSchema = archiveCheckSchema.extend({ isChainBroken: z.boolean().optional() });
+type Check = Readonly<z.infer<typeof checkSchema>>;
 
 /** `at`: on the active server's clock, and not before the time of entry `seq`. */
 export type Base = Readonly<{ path: string; seq: number; at: number; bytes: number; check: Check | null }>;
@@ -111,7 +114,7 @@ export async function readTimeline(directory: string, number: number): Promise<T
     const bytes = digits === undefined ? undefined : statSync(file, { throwIfNoEntry: false })?.size;
     if (bytes === undefined) continue;
     if (at !== undefined) {
-      const check = await readJson(checkPath({ path: file }), archiveCheckSchema);
+      const check = await readJson(checkPath({ path: file }), checkSchema);
       bases.push({ path: file, seq, at: Number(at), bytes, check });
     } else if (count === undefined) segments.push({ path: file, firstSeq: seq, bytes });
     else if (kind === 'part' || kind === 'base')

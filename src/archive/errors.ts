@@ -24,6 +24,8 @@ export const archiveErrors = {
     `the archive does not cover ${target}. ${nearest}`,
   LS_ARCHIVE_AMBIGUOUS: (time: string, why: string, entries: string) =>
     `${time} is not one point in the journal, because ${why}. Name an entry instead${entries}`,
+  LS_ARCHIVE_TIMELINES: (numbers: string) =>
+    `timelines ${numbers} each have an entry with that number. Choose one with --timeline; lockstep archive status shows their times`,
   LS_ARCHIVE_NOT_PROMOTED: (directory: string) =>
     `no second site has been promoted from ${directory}. lockstep archive promote does that`,
   LS_ARCHIVE_RESPONDS: (address: string) =>
@@ -32,7 +34,7 @@ export const archiveErrors = {
   LS_ARCHIVE_NOT_RUNNING: (directory: string) =>
     `the archive in ${directory} is not running, or is frozen, and only it can reach the servers. Start it, and repeat the command`,
   LS_ARCHIVE_FIRST_SITE: (why: string) =>
-    `the first site has not done as the archive asked: ${why}. lockstep archive status shows each server`,
+    `a server of the first site is not ready: ${why}. lockstep archive status shows each server`,
   LS_ARCHIVE_PROMOTING: (directory: string) =>
     `another command is promoting, retiring or unretiring in ${directory}. Wait for it, or end it`,
   LS_ARCHIVE_PROMOTION_FILE: (path: string, why: string) =>

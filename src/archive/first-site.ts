@@ -90,3 +90,12 @@ export async function followArchive<T extends object>(
     onWait(result);
   }
 }
+
+/** True if the archive had the end of the first site's journal when it wrote this. */
+export function hasEndOfFirstSite({ servers, entry }: ArchiveProgress): boolean {
+  const finals = servers
+    .flatMap(({ answer }) => answer?.retirement?.end ?? [])
+    .filter(({ isFinal }) => isFinal);
+  const isActive = servers.some(({ answer }) => answer?.isActive);
+  return !isActive && finals.length > 0 && finals.every(({ seq }) => seq <= entry);
+}

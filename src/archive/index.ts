@@ -8,7 +8,14 @@ export {
   type Timeline,
 } from './directory.ts';
 export { archiveError } from './errors.ts';
-export { followArchive, liveProgress, lookAtServers, obedienceOf, type Sighting } from './first-site.ts';
+export {
+  followArchive,
+  hasEndOfFirstSite,
+  liveProgress,
+  lookAtServers,
+  obedienceOf,
+  type Sighting,
+} from './first-site.ts';
 export { messageRate } from './message-rate.ts';
 export { checkMove, endOfMove } from './planned-move.ts';
 export {

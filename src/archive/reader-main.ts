@@ -6,7 +6,7 @@ import { ignoreStopSignals } from '../io/platform/index.ts';
 import { readTimeline, timelinePath } from './directory.ts';
 import type { ReaderJob } from './reader.ts';
 import { indexMissing, indexNew } from './trace/build-index.ts';
-import { verifyBase } from './verify.ts';
+import { recordingDamage, verifyBase } from './verify.ts';
 
 process.on('disconnect', () => process.exit(1));
 // The archive ends its readers itself, after its last entry.
@@ -28,12 +28,13 @@ async function run([directory = '', scratch = '', json = '']: readonly string[])
     }
     case 'indexMissing':
       return indexMissing(request, job.missing);
-    case 'indexNew':
-      return indexNew(
-        request,
-        job.after,
-        () => isFinishing || existsSync(timelinePath(directory, job.timeline + 1)),
-      );
+    case 'indexNew': {
+      const hasEnded = (): boolean => isFinishing || existsSync(timelinePath(directory, job.timeline + 1));
+      const indexing = indexNew(request, job.after, hasEnded);
+      // A base backup may have arrived since the job was made.
+      const isAfterLastBase = job.after >= (timeline.bases.at(-1)?.seq ?? 0);
+      return isAfterLastBase ? recordingDamage(directory, timeline, indexing) : indexing;
+    }
     default:
       return unreachable(job);
   }

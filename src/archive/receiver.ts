@@ -84,6 +84,14 @@ export class Receiver {
     return Math.round(this.#deps.clock.now() - this.#completeAt);
   }
 
+  /** True if the last answer of a server has come from another pair than the directory's. */
+  get seesOtherPair(): boolean {
+    return this.#deps.links.some(({ last }) => {
+      const pairId = typeof last === 'string' ? undefined : last?.offer.journal?.pairId;
+      return pairId !== undefined && pairId !== (this.#pairId ?? pairId);
+    });
+  }
+
   /** Reports to this server, and learns what it has. */
   async exchange(link: ServerLink): Promise<Answer | null> {
     const answer = await link.exchange(this.#deps.report());

@@ -16,6 +16,8 @@ export function isBaseDue(
   const base = bases.at(-1);
   if (base === undefined) return true;
   if (base.check === null) return false;
+  // Until the next one, the present state can't be restored.
+  if (base.check.isChainBroken === true) return true;
   const intervalMs = Math.min(keepMs, base.check.failure === null ? DAY_MS : HOUR_MS);
   const later = [
     ...segments.filter(({ firstSeq }) => firstSeq > base.seq),

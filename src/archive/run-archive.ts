@@ -86,7 +86,8 @@ async function follow(settings: ArchiveSettings): Promise<void> {
   const stopped = (): string | null => receiver.failure ?? [...failures.values()][0] ?? null;
   /** Undefined while its file can't be read. */
   let promotion: Promotion | null | undefined = await readPromotion(directory).catch(() => undefined);
-  let heardAt = (await readProgress(directory))?.heardAt ?? null;
+  const earlier = await readProgress(directory);
+  let heardAt = earlier?.heardAt ?? null;
   const report = (): ArchiveReport =>
     reportOf(upkeep.timelines, {
       entry: receiver.writer?.position.last.seq ?? 0,
@@ -134,10 +135,13 @@ async function follow(settings: ArchiveSettings): Promise<void> {
       ...{ entry: receiver.writer?.position.last.seq ?? 0, heardAt },
       servers: links.map((link) => link.progress),
       unreachable: links.flatMap(({ last }) => (typeof last === 'string' ? [last] : [])),
+      // A start with the wrong file must not change what the directory says about its own pair.
+      ...(earlier !== null &&
+        receiver.seesOtherPair && { pair: earlier.pair, archive: earlier.archive, servers: earlier.servers }),
     });
   const exchange = async (link: ServerLink): Promise<void> => {
     const { offer } = (await receiver.exchange(link)) ?? {};
-    if (offer?.role === 'active') heardAt = offer.at;
+    if (offer?.role === 'active' && !receiver.seesOtherPair) heardAt = offer.at;
   };
   const followPromotion = async (): Promise<void> => {
     promotion = await readPromotion(directory).catch((error: unknown) => {

@@ -52,15 +52,23 @@ const firstBase = ({ bases }: Timeline): Base => required(bases[0], 'a base back
 const lastSeqOf = async (timeline: Timeline): Promise<number> =>
   Math.max((await endOf(timeline))?.last.seq ?? 0, timeline.bases.at(-1)?.seq ?? 0);
 
-/** After a fork, two timelines have an entry with that number. The newer one counts. */
 async function atEntry(timelines: readonly Timeline[], entry: number): Promise<Target> {
-  const ranges: string[] = [];
-  for (const timeline of timelines.toReversed()) {
+  const [ranges, found] = [[] as string[], [] as Timeline[]];
+  for (const timeline of timelines) {
     const [first, last] = [firstBase(timeline).seq + 1, (await lastSeqOf(timeline)) + 1];
-    if (first <= entry && entry <= last) return { timeline, through: entry - 1, at: null };
-    ranges.unshift(`${first} to ${last}`);
+    if (first <= entry && entry <= last) found.push(timeline);
+    ranges.push(`${first} to ${last}`);
   }
-  throw archiveError('LS_ARCHIVE_NOT_COVERED', `entry ${entry}`, `Possible are ${ranges.join(', and ')}`);
+  const [timeline] = found;
+  // After a fork, the number names two different entries.
+  if (found.length > 1)
+    throw archiveError('LS_ARCHIVE_TIMELINES', found.map(({ number }) => number).join(' and '));
+  if (timeline !== undefined) return { timeline, through: entry - 1, at: null };
+  throw archiveError(
+    'LS_ARCHIVE_NOT_COVERED',
+    'that entry',
+    `It covers entries ${ranges.join(', and ')}. For a later one, check with lockstep archive status that it is running and current`,
+  );
 }
 
 async function atTime(timelines: readonly Timeline[], time: number, progress?: Progress): Promise<Target> {

@@ -1,8 +1,8 @@
 /** Tests a restore: the previous base backup and the entries after it must give the same state as this base backup. */
-import { countWithNoun, dateText, errorText, nullIfMissing } from '../base/index.ts';
+import { countWithNoun, dateText, errorCode, errorText, nullIfMissing } from '../base/index.ts';
 import { platform } from '../io/platform/index.ts';
 import { readBackupHead } from '../rescue/index.ts';
-import { checkPath, writeJson, type Base, type Timeline } from './directory.ts';
+import { checkPath, readTimeline, writeJson, type Base, type Timeline } from './directory.ts';
 import { archiveError } from './errors.ts';
 import { readEntriesAfter } from './read-entries.ts';
 import { withRestoredState, type Progress } from './restored-state.ts';
@@ -40,9 +40,27 @@ export async function* verifyTimeline(
   }
   for (const { path } of timeline.bases.slice(-1)) {
     const read = readBackupHead(path).then(({ origin }) => readEntriesAfter(timeline, origin, () => true));
-    yield { what: 'the entries since then', failure: await failureOf(read) };
+    const failure = await failureOf(recordingDamage(directory, timeline, read));
+    yield { what: 'the entries since then', failure };
   }
   if (timeline.indexes.length > 0) yield { what: 'the index', failure: await checkIndex(timeline, progress) };
+}
+
+/** `reading`: reads the entries after the last base backup. Damage there fails its check, so the archive reports it, and takes another. */
+export async function recordingDamage<T>(
+  directory: string,
+  { number, bases }: Timeline,
+  reading: Promise<T>,
+): Promise<T> {
+  try {
+    return await reading;
+  } catch (error) {
+    // Once there is a newer base backup, the entries may just have been deleted.
+    const base = (await readTimeline(directory, number)).bases.at(-1);
+    if (errorCode(error) === 'LS_ARCHIVE_DAMAGED' && base !== undefined && base.path === bases.at(-1)?.path)
+      await writeJson(checkPath(base), { at: Date.now(), failure: errorText(error), isChainBroken: true });
+    throw error;
+  }
 }
 
 /** Deletes the damaged files, so that they are written again. Returns null if there are none. */

@@ -116,7 +116,11 @@ export class ArchiveFixture {
     return head.origin.last.seq;
   }
 
-  #seal(kind: Entry['kind'], write: (writer: ByteWriter) => void, epoch = 1): Entry {
+  #seal(
+    kind: Entry['kind'],
+    write: (writer: ByteWriter) => void,
+    epoch = this.position.last.epoch || 1,
+  ): Entry {
     const writer = new ByteWriter();
     openEntry(writer);
     write(writer);

@@ -6,7 +6,8 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { verifyTimeline } from '../../src/archive/index.ts';
+import { findTarget, readTimelines, verifyTimeline } from '../../src/archive/index.ts';
+import { isBaseDue } from '../../src/archive/retention.ts';
 import { MismatchError, TimelineWriter } from '../../src/archive/timeline-writer.ts';
 import { zonedText } from '../../src/base/index.ts';
 import { ArchiveFixture, SEGMENT_BYTES } from './archive-fixture.ts';
@@ -96,6 +97,30 @@ test.each(['entry', 'header', 'missing'])(
     expect(await archive.restore({ time: 4_050 })).toBe(22);
   },
 );
+
+test('damage after the last base backup fails its check, and makes the next one due', async () => {
+  const archive = await ArchiveFixture.create();
+  await archive.add(...every(2_000, 20));
+  const isDue = async () => isBaseDue(await archive.timeline(), { keepMs: 1e9, sizeMax: 1e9 });
+  expect([await failuresOf(archive), await isDue()]).toEqual([[null, null], false]);
+  await flip((await archive.timeline()).segments[1].path, 4_096 + 50);
+  const [, failure] = await failuresOf(archive);
+  expect(failure).toContain('is missing');
+  expect([(await archive.timeline()).bases[0].check.failure, await isDue()]).toEqual([failure, true]);
+});
+
+test('an entry that two timelines have needs the number of one', async () => {
+  const archive = await ArchiveFixture.create();
+  await archive.add(...every(2_000, 5));
+  archive.fork(2);
+  await archive.startTimeline(2, 3_000);
+  await archive.add(...every(4_000, 5));
+  const timelines = await readTimelines(archive.directory);
+  const find = async (entry: number, timeline?: number) =>
+    (await findTarget(timelines, { before: { entry }, timeline })).timeline.number;
+  await expect(find(5)).rejects.toMatchObject(refusal('TIMELINES', 'timelines 1 and 2'));
+  expect([await find(5, 1), await find(5, 2), await find(3), await find(8)]).toEqual([1, 2, 1, 2]);
+});
 
 test('a damaged base backup fails the check, and a restore uses the one before it', async () => {
   const archive = await ArchiveFixture.create();

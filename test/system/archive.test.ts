@@ -4,14 +4,14 @@
  * @module-tag integration
  */
 import { execFile, spawn } from 'node:child_process';
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { AdminClient } from '../../src/admin/index.ts';
-import { readTimelines, sizeOf } from '../../src/archive/index.ts';
+import { readProgress, readTimelines, sizeOf } from '../../src/archive/index.ts';
 import { otherServer, SERVERS, zonedText, type ServerName } from '../../src/base/index.ts';
 import { ARCHIVE_SETTING, ArchiveUnderTest } from '../support/processes/archive-process.ts';
 import { ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
@@ -119,6 +119,23 @@ test('restores the moment before a purge, and starts a new timeline when the pai
   expect(await ordersOn(other, 'primary')).toBe(7);
 }, 300_000);
 
+test('a running archive that loses its newest entries reports that, and takes a base backup at once', async () => {
+  const { pair } = await protectedPair([ARCHIVE_SETTING, QUEUE]);
+  const archive = await ArchiveUnderTest.start(pair);
+  await archive.process.line(/test of a restore.*passed/);
+  await send(pair, 'orders', 1);
+  await archive.waitUntilCurrent();
+  for (const { path } of (await readTimelines(archive.directory))[0].segments) await rm(path);
+  await send(pair, 'orders', 1);
+  await archive.process.line(/Took a base backup/);
+  await expect.poll(() => causesOn(pair)).toEqual(['archiveCheckFailed']);
+  expect(await archive.run('status')).toMatchObject({
+    code: 12,
+    output: expect.stringMatching(/failed.*is damaged/),
+  });
+  expect(await archive.run('backup', '--output', join(pair.home, 'all.backup'))).toMatchObject({ code: 0 });
+});
+
 test('a frozen archive holds nothing back, and then has a gap; another pair stops it', async () => {
   const { pair } = await protectedPair([ARCHIVE_SETTING, ...SHORT_JOURNAL]);
   const archive = await ArchiveUnderTest.start(pair);
@@ -161,9 +178,13 @@ test('a frozen archive holds nothing back, and then has a gap; another pair stop
   const second = await ArchiveUnderTest.start(other);
   await second.end('SIGTERM');
   second.directory = archive.directory;
+  const { servers, heardAt } = await readProgress(archive.directory);
   await second.serve().line(/LS_ARCHIVE_OTHER_PAIR/);
   await expect.poll(() => causesOn(other)).toContain('archiveStopped');
   expect(await readTimelines(archive.directory)).toHaveLength(2);
+  await expect
+    .poll(() => readProgress(archive.directory))
+    .toMatchObject({ servers, heardAt, stopped: expect.stringContaining('another pair') });
 }, 300_000);
 
 test('the archive of a temporary pair stays connected through a new pair.secret, and ends with its entry in the profile', async () => {

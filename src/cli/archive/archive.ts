@@ -151,7 +151,10 @@ function addReplay(group: Command): void {
     .option('--since <moment>', 'only messages that entered at or after this time or entry', parseBefore)
     .option('--until <moment>', 'only messages that entered before this time or entry', parseBefore)
     .addOption(
-      new Option('--purged-at <entry>', 'the messages of one purge, as `lockstep queue purge` has printed it')
+      new Option(
+        '--purged-at <entries>',
+        'the messages of one purge, removal or deletion: its entry, or its range such as 252-254',
+      )
         .argParser(parseEntries)
         .conflicts(['since', 'until']),
     )

@@ -68,8 +68,12 @@ export async function promote(options: PromoteOptions): Promise<void> {
   say(nextSteps(rehearse ? 'rehearsal' : isPlanned ? 'move' : 'takeover'));
 }
 
-const targetOf = async ({ directory, before = null, progress }: Job): Promise<Target> =>
-  findTarget(await readTimelines(directory), { before }, progress);
+/** The number of an entry means the one in the pair's last history. */
+async function targetOf({ directory, before = null, progress }: Job): Promise<Target> {
+  const timelines = await readTimelines(directory);
+  const timeline = before !== null && 'entry' in before ? timelines.at(-1)?.number : undefined;
+  return findTarget(timelines, { before, timeline }, progress);
+}
 
 async function write(
   { file, progress, planned }: Job,
@@ -111,7 +115,7 @@ async function repeat(job: Job, { at, position }: Extract<Promotion, { position:
   const timelines = await readTimelines(job.directory);
   const wanted = { before: { entry: position.seq + 1 }, timeline: position.timeline };
   console.log(
-    `This archive was promoted at ${zonedText(at)}, so this writes the same backup again. To promote anew, run lockstep archive unretire first.`,
+    `This archive was promoted at ${zonedText(at)}, so this writes the same backup again. For a new promotion, run lockstep archive unretire first.`,
   );
   const target = { ...(await findTarget(timelines, wanted)), at: position.at };
   say(branchLines((await write(job, target, position.pairId)).branches));

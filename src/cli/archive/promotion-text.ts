@@ -50,7 +50,7 @@ export function branchLines(branches: WrittenBackup['branches']): string[] {
 }
 
 export const nextSteps = (kind: 'rehearsal' | 'move' | 'takeover'): string[] => [
-  kind === 'rehearsal' ? '\nNothing was changed. To go on with the rehearsal:' : '\nNext:',
+  kind === 'rehearsal' ? '\nNothing was changed. To continue the rehearsal:' : '\nNext:',
   '  1. Copy the file to the second site. If its servers have ever run, clear both: lockstep clear',
   '  2. On its primary, run lockstep restore with the file, and follow the steps that it prints.',
   ...(kind === 'rehearsal'

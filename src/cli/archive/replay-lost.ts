@@ -1,5 +1,7 @@
 /** Sends a promoted site the messages that only the first site had. */
 import {
+  hasEndOfFirstSite,
+  readProgress,
   readPromotedPosition,
   readTimelines,
   requireArchive,
@@ -23,7 +25,10 @@ export async function replayLost(queue: string | undefined, options: ReplayOptio
       exitCode('usage'),
     );
   await requireArchive(directory);
-  const { seq, pairId } = await readPromotedPosition(directory);
+  const { seq, pairId, isPlanned } = await readPromotedPosition(directory);
+  // Before the entries are read, because more may arrive meanwhile.
+  const progress = await readProgress(directory);
+  const isFinal = isPlanned || (progress !== null && hasEndOfFirstSite(progress));
   const servers = await reachPair(options);
   if ((await readFromActive(servers, (client) => client.get('/salvage', { claimId: '' }))).pairId !== pairId)
     throw new CliError(
@@ -49,4 +54,9 @@ export async function replayLost(queue: string | undefined, options: ReplayOptio
       },
     ),
   );
+  if (isFinal) return;
+  console.error(
+    "warning: more may be missing, because the archive does not have the end of the first site's journal yet. Keep that site's stores, and repeat this command when lockstep archive status shows both servers as retired",
+  );
+  process.exitCode = exitCode('refused');
 }

@@ -103,7 +103,7 @@ function report({ count, arrivals, isKnownQueue, unknownFrom }: Replay, queue: s
     const why = !isKnownQueue
       ? `the archive shows no queue ${name} at that time`
       : period.of === 'purge'
-        ? `no operator has removed such a message from ${name} in that entry`
+        ? `no operator has removed such a message from ${name} in that entry. If lockstep log --orders shows a range of entries, give the whole range`
         : `no such message has left ${name}. Those that are still queued, were moved or have become dead letters are left out`;
     throw new CliError('LS_CLI_REPLAY_NONE', cliErrors.LS_CLI_REPLAY_NONE(why), exitCode('refused'));
   }

@@ -1,5 +1,6 @@
 /** Shows the state of the archive on this machine, from its files. */
 import {
+  hasEndOfFirstSite,
   lastIndexed,
   missingIn,
   obedienceOf,
@@ -80,18 +81,13 @@ function promotionOf(promotion: Promotion, { isRunning, progress, timelines }: L
   const { state, at, why } = promotion;
   const position = 'position' in promotion ? promotion.position : null;
   const servers = isRunning ? (progress?.servers ?? []) : [];
-  const finals = servers
-    .flatMap(({ answer }) => answer?.retirement?.end ?? [])
-    .filter(({ isFinal }) => isFinal);
-  const isActive = servers.some(({ answer }) => answer?.isActive);
   const last = progress?.entry ?? 0;
   return {
     ...{ state, at, why },
     entry: position?.seq ?? null,
     laterEntries: position === null ? 0 : Math.max(0, last - position.seq),
     hasGap: position !== null && (timelines.at(-1)?.number ?? 0) > position.timeline,
-    /** It has the end of the first site's journal. */
-    isFinal: !isActive && finals.length > 0 && finals.every(({ seq }) => seq <= last),
+    isFinal: progress !== null && hasEndOfFirstSite(progress),
     servers: servers.map((server) =>
       'retirement' in promotion
         ? obedienceOf(server, promotion).text

@@ -84,6 +84,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   'archive file': 'north',
   'archive serve': 'for-archive.yaml --directory /srv/archive --keep 14d',
   'archive replay': 'orders --since 09:00 --until 10:00 --servers a:8301,b:8301 --user ann --ca-file ca.crt',
+  'archive trace': 'A-4711',
   'archive backup': '--before 14:03 --output before.backup',
   'archive promote': '--output north.backup --why "fire"',
   'witness add': 'for-witness.yaml',

@@ -143,7 +143,9 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
   if (report === null) return;
   console.log(`purged ${atLeast(report)}${countWithNoun(report.messages, noun)} from ${quoteClientId(name)}`);
   if (report.undo !== undefined)
-    console.log(`To undo this, run on the archive's machine:\n  ${stripUnprintable(report.undo)}`);
+    console.log(
+      `To undo this, run on the archive's machine, with --servers and your login:\n  ${stripUnprintable(report.undo)}`,
+    );
   reportStop(report);
   // Those from before the queue had another dead-letter queue come first.
   const left = isShared ? ((await countLetters()) ?? 0) : 0;
