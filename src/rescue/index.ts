@@ -14,5 +14,5 @@ export {
   type SalvagedMessage,
   type SalvageSummary,
 } from './salvage.ts';
-export { findSetAside, markDecided, type SalvageSource, type SetAsideItem } from './salvage-items.ts';
+export { findSetAside, markDecided, type SetAsideItem } from './salvage-items.ts';
 export { restoreBackup } from './restore.ts';

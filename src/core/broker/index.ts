@@ -159,7 +159,6 @@ export { DeadLetterQueues } from './dead-letter-queues.ts';
 export { appendTrail, timeOfEntry } from './operations/trail-codec.ts';
 export type { Cause, ObservedQueue, QueueObserver } from './operations/observer.ts';
 export {
-  ACTOR_KINDS,
   DROPPED_BECAUSE,
   namedActor,
   NOTE_KINDS,

@@ -14,7 +14,7 @@ export type IndexedEntries = Readonly<{
 }>;
 
 /** docs/operate/trace.md explains them. */
-export type EventType =
+type EventType =
   | NoteKind
   | ('sent' | 'will' | 'stored' | 'refused' | 'duplicate' | 'unrouted')
   | ('queued' | 'found' | 'deadLetter' | 'moved' | 'copied' | 'handed')

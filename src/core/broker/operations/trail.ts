@@ -15,7 +15,7 @@ import {
 import { appendTrail, TAGS } from './trail-codec.ts';
 
 /** At the first size, the notes want an entry of their own. At the second, further ones are lost. */
-export const TRAIL_BYTES = { urgent: 128 * 1024, max: 2 * 1024 * 1024 } as const;
+const TRAIL_BYTES = { urgent: 128 * 1024, max: 2 * 1024 * 1024 } as const;
 const TEXT_MAX = 300;
 
 export type TrailDeps = Readonly<{
