@@ -130,4 +130,4 @@ test('undoes purges, and replays what was consumed in a period, each once and in
   ] as const)
     expect((await replay(...words)).output).toContain(why);
   expect((await readdir(archive.directory)).filter((name) => name.startsWith('command'))).toEqual([]);
-}, 300_000);
+});
