@@ -143,7 +143,7 @@ test('a restored pair acts on nothing, also after a restart and a takeover, unti
   const { active } = await pair.startBoth();
   expect(await pair.status(active)).not.toHaveProperty('quarantine');
   await expectEqualStores(pair);
-}, 180_000);
+});
 
 test('in a quarantine, operators control forwards and servers, and not even the standby connects to other systems', async () => {
   const forwards = (url: string): string[] => [
@@ -196,7 +196,7 @@ test('in a quarantine, operators control forwards and servers, and not even the 
       { name: 'mes', waiting: 0, sent: 1, aside: 1 },
     ]);
   expect(paths).not.toContain('/erp');
-}, 180_000);
+});
 
 test('a store at the same entry as the backup gets the quarantine too, and the last release refuses the restored store', async () => {
   const { pair, active } = await protectedPair();
@@ -211,4 +211,4 @@ test('a store at the same entry as the backup gets the quarantine too, and the l
   await startByForce(pair, 'primary', []);
   await expect.poll(async () => (await pair.status('secondary'))?.quarantine?.allows).toBe('nothing');
   await expectEqualStores(pair);
-}, 180_000);
+});
