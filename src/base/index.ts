@@ -69,6 +69,8 @@ export {
   FILTER_LIST_ADVICE,
   filterWarning,
   isMqttText,
+  EXCHANGE_FAMILY_PREFIX,
+  isFamily,
   isQueueFamily,
   isTopicFilter,
 } from './topic-filter.ts';
@@ -134,6 +136,8 @@ export {
   mapQueueSettings,
   QUEUE_DEFAULTS,
   BACKOFF_KEYS,
+  FORMAT_8_KEYS,
+  OWN_ROUTING_KEY,
   QUEUE_SETTING_KEYS,
   QUEUE_SETTINGS,
   queueSettingText,
@@ -182,3 +186,38 @@ export {
 export { PAUSE_KINDS, type PauseKind } from './pause-kinds.ts';
 export { OPERATOR_PASSWORD_LENGTH_MIN, operatorPasswordIssue } from './operator-password.ts';
 export { noPreviewInLastRelease, noPreviewText } from './no-preview.ts';
+export {
+  DEFAULT_EXCHANGE,
+  escapeKey,
+  escapeName,
+  exchangeName,
+  isDefaultExchange,
+  isRoutedAddress,
+  isServerNamed,
+  prefixIn,
+  prefixOfHost,
+  publicationAt,
+  queueByKey,
+  routedAddress,
+  SERVER_NAMED,
+  shownAddress,
+  unescaped,
+  writtenExchange,
+  writtenName,
+  type Publication,
+} from './exchange-names.ts';
+export {
+  argumentOf,
+  declaredDefaults,
+  isQuorum,
+  keySettingOf,
+  numberIn,
+  QUEUE_ARGUMENTS,
+  queueArgumentIssue,
+  rejectsPublish,
+  settingsOfArguments,
+  sortedArguments,
+  textIn,
+  type Arguments,
+  type QueueDeclaration,
+} from './queue-arguments.ts';

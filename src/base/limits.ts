@@ -49,7 +49,13 @@ export const LIMITS = {
   groupNameBytes: KIB,
   ruleFilterBytes: KIB,
   rulePatternBytes: 256,
-  queueNameLength: 200,
+  /** Enough for a name of AMQP 0-9-1 in which every byte is escaped, with the prefix of its virtual host. */
+  queueNameLength: 900,
+  virtualHostBytes: 40,
+  /** Those of one queue, exchange or binding. */
+  argumentsBytes: 16 * KIB,
+  /** The queues and reasons that a message remembers in `x-death`. Part of journal format 8. */
+  deathsPerMessage: 64,
   /** Each message of an AMQP, OpenWire or STOMP client is stored with its ID. */
   jmsClientIdLength: 256,
   /** Includes the client ID. */
@@ -78,6 +84,9 @@ export const PAIR_LIMITS = [
   'autoQueues.countMax',
   'autoQueues.subscriptionsMax',
   'autoQueues.temporaryMax',
+  'autoQueues.declaredMax',
+  'autoQueues.exchangesMax',
+  'autoQueues.bindingsMax',
   'selectorsBytes',
   'allAnnotationsBytes',
   'xaBranches',

@@ -1,12 +1,12 @@
 /**
  * A family of queues in a rule or a grant: `queues#HR.*`, where `*` stands for any text. It includes the dead letters of these
  * queues. This is not a valid topic filter, so no rule from before format 5 has this form. `activemq-queues#HR.>` has the
- * wildcards of ActiveMQ instead, and includes dead letters only if it matches their own name.
+ * wildcards of ActiveMQ instead, and includes dead letters only if it matches their own name. `exchanges#HR.*` is a family of exchanges.
  */
 import { matchesActiveMqPattern } from './activemq-pattern.ts';
 import { isDeadLetterQueue, sourceQueueOf } from './dead-letter-queue.ts';
 import { matchesPieces } from './pattern.ts';
-import { FAMILY_PREFIX, isActiveMqFamily } from './topic-filter.ts';
+import { EXCHANGE_FAMILY_PREFIX, FAMILY_PREFIX, isActiveMqFamily } from './topic-filter.ts';
 
 export const QUEUES = '$queue/';
 
@@ -26,6 +26,12 @@ export function queueFamilyOf(filter: string): QueueFamily {
     const pieces = filter.slice(filter.indexOf('#') + 1).split('.');
     return { syntax: 'activemq', pieces, namesDeadLetters: true };
   }
+  if (filter.startsWith(EXCHANGE_FAMILY_PREFIX))
+    return {
+      syntax: 'text',
+      pieces: filter.slice(EXCHANGE_FAMILY_PREFIX.length).split('*'),
+      namesDeadLetters: true,
+    };
   const pattern = filter.replace(FAMILY_PREFIX, '');
   return { syntax: 'text', pieces: pattern.split('*'), namesDeadLetters: isDeadLetterQueue(pattern) };
 }

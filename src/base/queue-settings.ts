@@ -21,6 +21,9 @@ const delay = (value: number, meaning: string, min: number) => ({
   needsUnit: true,
 });
 
+/** The value of `deadLetterRoutingKey` with which a dead letter keeps its key. */
+export const OWN_ROUTING_KEY = '*';
+
 export const QUEUE_SETTINGS = {
   messagesMax: setting(
     'Maximum messages',
@@ -42,6 +45,26 @@ export const QUEUE_SETTINGS = {
     ),
     { refuse: 'refuse new messages', dropOldest: 'drop the oldest messages' },
   ),
+  readyMax: setting(
+    'Maximum ready messages (0: no limit)',
+    count(
+      0,
+      'If more messages than this wait for a consumer, the oldest are dropped, or go to the deadLetterExchange. 0: no limit.',
+      { min: 0, max: NO_LIMIT.messages },
+    ),
+  ),
+  readySizeMax: setting(
+    'Maximum size of ready messages (0: no limit)',
+    size(0, 'The same as readyMax, for the size of these messages.', { min: 0, max: NO_LIMIT.bytes }),
+  ),
+  messageTtl: setting('Longest time in the queue (0: none)', {
+    ...milliseconds(
+      0,
+      'Each message expires this long after it has arrived in this queue, unless it expires earlier. 0: none.',
+      { min: 0, max: 3650 * 86_400_000 },
+    ),
+    needsUnit: true,
+  }),
   timeToLive: setting('Default time to live (0: none)', {
     ...milliseconds(
       0,
@@ -80,6 +103,24 @@ export const QUEUE_SETTINGS = {
     text(
       OWN_DEAD_LETTER_QUEUE,
       "Queue that gets the dead letters, such as ActiveMQ.DLQ for all. A * stands for the queue's own name.",
+    ),
+  ),
+  deadLetterExchange: setting(
+    'Exchange for its dead letters',
+    text(
+      '',
+      'Exchange that gets the dead letters and the expired messages. amq.default is the default exchange. What it routes to no queue goes to the deadLetterQueue.',
+      { isEmptyAllowed: true },
+    ),
+  ),
+  deadLetterRoutingKey: setting(
+    'Routing key for its dead letters',
+    text(
+      OWN_ROUTING_KEY,
+      "With deadLetterExchange: the routing key of dead letters. * keeps the message's own.",
+      {
+        isEmptyAllowed: true,
+      },
     ),
   ),
   redeliveryDelay: setting(
@@ -155,6 +196,15 @@ export const mapQueueSettings = <T>(valueOf: (key: QueueSettingKey) => T): Recor
   Object.fromEntries(QUEUE_SETTING_KEYS.map((key) => [key, valueOf(key)])) as Record<QueueSettingKey, T>; // All keys.
 
 export const QUEUE_DEFAULTS = mapQueueSettings((key) => QUEUE_SETTINGS[key].default) as QueueSettingValues; // Each has its own type.
+
+/** A pair stores these only once it has format 8. */
+export const FORMAT_8_KEYS: readonly QueueSettingKey[] = [
+  'readyMax',
+  'readySizeMax',
+  'messageTtl',
+  'deadLetterExchange',
+  'deadLetterRoutingKey',
+];
 
 /** These have no effect while `redeliveryDelay` is 0. */
 export const BACKOFF_KEYS: readonly QueueSettingKey[] = [

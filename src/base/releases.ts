@@ -6,6 +6,8 @@ export const LAST_RELEASE = '0.8.0';
 /** What users are missing while their pair is upgrading, each as a noun phrase. */
 export const NEEDS_CURRENT_FORMAT: readonly string[] = [
   'direct delivery of messages from clients with a failover URL',
+  'AMQP 0-9-1 and exchanges',
+  'the queue settings messageTtl, readyMax, readySizeMax and deadLetterExchange',
   'wills for full queues',
   'keeping the messages of prepared XA branches in queues with dropOldest',
   'committing an XA branch with very many subscribers in parts',

@@ -51,7 +51,12 @@ export const FAMILY_PREFIX = 'queues#';
 export const ACTIVEMQ_FAMILY_PREFIX = 'activemq-queues#';
 /** With such a pattern, this gives the right to create and delete these queues, instead of that to use them. */
 export const ACTIVEMQ_ADMIN_PREFIX = 'activemq-admin#';
+/** The same as `FAMILY_PREFIX` for exchanges. */
+export const EXCHANGE_FAMILY_PREFIX = 'exchanges#';
 export const isActiveMqFamily = (filter: string): boolean =>
   filter.startsWith(ACTIVEMQ_FAMILY_PREFIX) || filter.startsWith(ACTIVEMQ_ADMIN_PREFIX);
 export const isQueueFamily = (filter: string): boolean =>
   filter.startsWith(FAMILY_PREFIX) || isActiveMqFamily(filter);
+/** True if a rule has a pattern for names, and no topic filter. */
+export const isFamily = (filter: string): boolean =>
+  isQueueFamily(filter) || filter.startsWith(EXCHANGE_FAMILY_PREFIX);

@@ -10,6 +10,10 @@ const dropTotal = z.object({
   age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
   disk: z.number().describe('The disk of a server was nearly full.'),
   purged: z.number().describe('An operator has deleted it.'),
+  rejected: z
+    .number()
+    .optional()
+    .describe('An AMQP 0-9-1 client rejected them, and the queue has no dead-letter exchange.'),
   abandoned: z.number().optional().describe('Only in `dropAccounts`: the client did not come back in time.'),
   deleted: z
     .number()
@@ -90,9 +94,9 @@ export const declaredQueueSchema = z.object({
     .enum(['ready', 'waits', 'leftOver'])
     .describe('waits: in the profile, and about to be declared. leftOver: it is no longer in any profile.'),
   origin: z
-    .enum(['profile', 'operator', 'automatic', 'subscription'])
+    .enum(['profile', 'operator', 'automatic', 'subscription', 'client'])
     .describe(
-      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client.",
+      "operator: made with `create`, so `set` and `delete` work on it. automatic: a client used it first; `set` makes it the operator's. subscription: a durable subscription of an AMQP client. client: an AMQP 0-9-1 client has declared it.",
     ),
   mayBeInOtherProfile: z
     .boolean()

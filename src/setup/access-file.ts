@@ -11,7 +11,7 @@
  *       - allow ann both plant/#
  */
 import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
-import { isQueueFamily, LIMITS, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
+import { isFamily, LIMITS, shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
 import {
   DIRECTORY_PREFIX,
   groupNameIssue,
@@ -279,6 +279,6 @@ function parseRule(line: string): Rule | string {
  * rule would have no effect. Returns null if there is no level `*`.
  */
 export const starWildcardIssue = (filter: string): string | null =>
-  !isQueueFamily(filter) && /(^|\/)\*(\/|$)/.test(filter)
+  !isFamily(filter) && /(^|\/)\*(\/|$)/.test(filter)
     ? `* is not a wildcard in topic filters. Use + for one level, or # for all following levels${filter.startsWith('$queue/') ? '. For a family of queues, write queues# in place of $queue/' : ''}`
     : null;

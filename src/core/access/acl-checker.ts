@@ -13,6 +13,7 @@
  */
 import {
   ACTIVEMQ_ADMIN_PREFIX,
+  EXCHANGE_FAMILY_PREFIX,
   isActiveMqFamily,
   matchesPieces,
   isInFamily,
@@ -41,6 +42,15 @@ const CACHED_MAX = 64;
 export const withoutShare = (filter: string): string => filter.replace(/^\$share\/[^/]+\/(?=.)/s, '');
 
 type Action = Exclude<RuleAction, 'both'>;
+
+type FamilyKind = 'queues' | 'admin' | 'exchanges';
+
+const kindOf = ({ filter }: Rule): FamilyKind =>
+  filter.startsWith(ACTIVEMQ_ADMIN_PREFIX)
+    ? 'admin'
+    : filter.startsWith(EXCHANGE_FAMILY_PREFIX)
+      ? 'exchanges'
+      : 'queues';
 
 /** Counts the rules checked so far. */
 export type RuleCounter = { rules: number };
@@ -75,12 +85,13 @@ export class AclChecker {
   mayPublish(topic: string): boolean {
     if (this.#isReserved(topic)) return false;
     if (this.#hasNoRules) return true;
-    const cached = this.#resultCache.get(topic);
-    if (cached !== undefined) return cached;
-    if (this.#resultCache.size >= CACHED_MAX) this.#resultCache.clear();
-    const isAllowed = !this.#hasRule('publish', 'deny', topic) && this.#hasRule('publish', 'allow', topic);
-    this.#resultCache.set(topic, isAllowed);
-    return isAllowed;
+    return (
+      this.#resultCache.get(topic) ??
+      this.#remember(
+        topic,
+        !this.#hasRule('publish', 'deny', topic) && this.#hasRule('publish', 'allow', topic),
+      )
+    );
   }
 
   maySubscribe(filter: string): boolean {
@@ -97,6 +108,21 @@ export class AclChecker {
   /** Returns true if a rule allows creating and deleting this queue. */
   mayAdminister(queue: string): boolean {
     return this.#hasNoRules || this.#hasFamilyRule('admin', 'allow', QUEUES + queue);
+  }
+
+  /** Only rules with `exchanges#` apply. */
+  mayUseExchange(name: string, action: Action): boolean {
+    if (this.#hasNoRules) return true;
+    const key = `${EXCHANGE_FAMILY_PREFIX}${action} ${name}`;
+    const has = (effect: Rule['effect']): boolean =>
+      this.#hasFamily('exchanges', action, effect, (family) => isInFamily(name, family));
+    return this.#resultCache.get(key) ?? this.#remember(key, !has('deny') && has('allow'));
+  }
+
+  #remember(key: string, isAllowed: boolean): boolean {
+    if (this.#resultCache.size >= CACHED_MAX) this.#resultCache.clear();
+    this.#resultCache.set(key, isAllowed);
+    return isAllowed;
   }
 
   /** Returns true if a rule denies a topic that the filter matches. */
@@ -138,14 +164,25 @@ export class AclChecker {
     if (wildcard !== -1 && effect === 'allow') return false;
     const name = filter.slice(QUEUES.length, wildcard === -1 ? undefined : wildcard);
     const isHit = wildcard === -1 ? isInFamily : mayOverlapFamily;
+    return this.#hasFamily(action === 'admin' ? action : 'queues', action, effect, (family) =>
+      isHit(name, family),
+    );
+  }
+
+  #hasFamily(
+    kind: FamilyKind,
+    action: Action | 'admin',
+    effect: Rule['effect'],
+    isHit: (family: QueueFamily) => boolean,
+  ): boolean {
     for (const set of this.#rules[effect])
       for (const compiled of set.families?.values() ?? []) {
         const { rule } = compiled;
         this.#ruleCounter.rules += 1;
         if (rule.effect !== effect || (rule.action !== action && rule.action !== 'both')) continue;
-        if (rule.filter.startsWith(ACTIVEMQ_ADMIN_PREFIX) !== (action === 'admin')) continue;
+        if (kindOf(rule) !== kind) continue;
         const family = familyFor(compiled, this.#subject);
-        if (family !== null && isHit(name, family) && isForClient(rule, this.#subject)) return true;
+        if (family !== null && isHit(family) && isForClient(rule, this.#subject)) return true;
       }
     return false;
   }

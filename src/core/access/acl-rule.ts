@@ -10,7 +10,7 @@ import {
   activeMqPatternIssue,
   FAMILY_PREFIX,
   isActiveMqFamily,
-  isQueueFamily,
+  isFamily,
   LIMITS,
   queuePatternIssue,
   type ByteReader,
@@ -62,7 +62,7 @@ function filterIssue(filter: string): string | null {
   if (filter === '' || Buffer.byteLength(filter) > LIMITS.ruleFilterBytes)
     return `the topic filter is empty or has more than ${LIMITS.ruleFilterBytes} bytes`;
   if (hasControlCharacters(filter)) return 'the topic filter has control characters';
-  if (isQueueFamily(filter)) {
+  if (isFamily(filter)) {
     const prefix = prefixOf(filter);
     const wanted = (isActiveMqFamily(filter) ? activeMqPatternIssue : queuePatternIssue)(
       filter.slice(prefix.length),
@@ -102,7 +102,7 @@ export const ruleArguments = ({
 ];
 
 /** The last release refuses these rules while its store has an old format. */
-export const needsGroupRules = ({ isGroup, filter }: Rule): boolean => isGroup ?? isQueueFamily(filter);
+export const needsGroupRules = ({ isGroup, filter }: Rule): boolean => isGroup ?? isFamily(filter);
 
 export const isRuleOfUser = ({ who, isGroup }: Rule, name: string): boolean => !isGroup && who === name;
 

@@ -1,5 +1,5 @@
 /** The set of rules for one user, one group or everybody, compiled for checks. */
-import { isQueueFamily, queueFamilyOf, type QueueFamily } from '../../base/index.ts';
+import { isFamily, queueFamilyOf, type QueueFamily } from '../../base/index.ts';
 import { levelsOf, type Levels } from './filters.ts';
 import { RuleTree } from './rule-tree.ts';
 import type { Rule } from './acl-rule.ts';
@@ -23,7 +23,7 @@ export class RuleSet {
   readonly who: string;
   readonly publish = noRules();
   readonly subscribe = noRules();
-  /** The rules for families of queues; null until there is one. */
+  /** The rules for families of queues and exchanges; null until there is one. */
   families: Map<Rule, FamilyRule> | null = null;
   /** Keyed by the rule objects that were added. */
   readonly #compiled = new Map<Rule, CompiledRule>();
@@ -38,7 +38,7 @@ export class RuleSet {
 
   add(rule: Rule): void {
     const hasPlaceholders = /%[uc]/.test(rule.filter);
-    if (isQueueFamily(rule.filter)) {
+    if (isFamily(rule.filter)) {
       (this.families ??= new Map()).set(rule, { rule, family: queueFamilyOf(rule.filter), hasPlaceholders });
       return;
     }

@@ -3,7 +3,7 @@ import {
   FAMILY_PREFIX,
   filterWarning,
   foreignQueueName,
-  isQueueFamily,
+  isFamily,
   placeholderIn,
   shellQuote,
   QUEUES,
@@ -41,7 +41,7 @@ export function ruleWarning(rule: Rule, { access, queues }: State, topicNames: s
     return 'it keeps no AMQP client from temporary destinations. For that, deny both';
   if (effect === 'allow' && filter.startsWith(FAMILY_PREFIX) && /%u[^/]*\*|\*[^/]*%u/.test(filter))
     return `if one user's name is part of another's, as with shop and shop.north, it can give the first the queues of the second. ${SEPARATOR_ADVICE}`;
-  if (isQueueFamily(filter) || /^\$temp\/[+#]$/.test(filter)) return null;
+  if (isFamily(filter) || /^\$temp\/[+#]$/.test(filter)) return null;
   if (/^(["']).*\1$/.test(filter)) return 'the quotes are part of the topic. Leave them out';
   if (placeholderIn(filter) !== null) return 'only %u and %c are replaced in a rule';
   if (/[,;]/.test(filter) && !hasQueue(filter.slice(QUEUES.length)))

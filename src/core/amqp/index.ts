@@ -54,3 +54,4 @@ export {
   HOPS_TEXT_MAX,
   withForwardAnnotation,
 } from './forward-extension.ts';
+export { valueJson, valueText } from './json.ts';

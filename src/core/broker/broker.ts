@@ -144,6 +144,11 @@ export class Broker {
     return this.#state.branches;
   }
 
+  /** `load` replaces this object. */
+  get exchanges(): Omit<State['exchanges'], 'apply' | 'onQueueEnded' | 'restore'> {
+    return this.#state.exchanges;
+  }
+
   get damagedQueues(): DamagedQueues {
     return new DamagedQueues(this.#state);
   }

@@ -2,7 +2,7 @@
  * Estimates the cost of applying an operation, in the same steps as `Broker.steps`. Both servers apply an
  * entry without a pause, so the server that builds the entry adds up the steps of its operations.
  */
-import { STEP_BYTES } from '../../base/index.ts';
+import { routedAddress, STEP_BYTES } from '../../base/index.ts';
 import { queuedBytes } from './checkpoint/stored-page.ts';
 import { readerClientId } from './operations/declared-queue.ts';
 import type { MessageContent } from './operations/message.ts';
@@ -22,6 +22,9 @@ const SUBSCRIPTION_STEPS = 3;
 const SETTLED_STEPS = 0.5;
 /** This many steps of a selector count as one. */
 const SELECTOR_STEPS = 1_000;
+
+/** For writing the history of a dead letter that goes to an exchange. */
+const ROUTED_STEPS = 8;
 
 export function costOf(op: Op, state: State): number {
   const { branches, registry, router, sessions, wills } = state;
@@ -58,7 +61,15 @@ export function costOf(op: Op, state: State): number {
     case 'defineQueue':
       return 1 + op.settings.filters.length * GROUP_STEPS + costOfEnd(queueNamed(op.name, state));
     case 'endQueue':
-      return GROUP_STEPS + costOfEnd(queueNamed(op.name, state));
+      return (
+        GROUP_STEPS +
+        costOfEnd(queueNamed(op.name, state)) +
+        state.exchanges.bindingsTo({ kind: 'queue', name: op.name }).size
+      );
+    case 'changeRouting':
+      return (
+        GROUP_STEPS + (op.change.type === 'delete' ? state.exchanges.bindingsFrom(op.change.name).size : 0)
+      );
     case 'purgeQueue': {
       const durable = registry.at(op.queue)?.record;
       const removed = durable ? Math.min(durable.queue.length, END_MAX) + durable.failures.size : 0;
@@ -111,7 +122,12 @@ function costOfDeadLetters(op: Extract<Op, { type: 'requeue' | 'fail' }>, state:
     const queued = found?.messages.get(number);
     return queued ? queuedBytes(queued) : average;
   };
-  return op.numbers.reduce((sum, number) => sum + 2 + bytesOf(number) / STEP_BYTES, 0);
+  const target = found?.declared?.terms?.deadLetterExchange;
+  // Without a fixed key, each message has its own route.
+  const copies = target
+    ? ROUTED_STEPS + state.router.recipientCount(routedAddress({ ...target, key: target.key ?? '' }))
+    : 0;
+  return op.numbers.reduce((sum, number) => sum + 2 + copies + bytesOf(number) / STEP_BYTES, 0);
 }
 
 const queueNamed = (name: string, { registry, sessions }: State): MessageQueue | undefined =>

@@ -6,6 +6,7 @@ import { queueBytes } from './checkpoint/state-bytes.ts';
 import { matchesPattern, required } from '../../base/index.ts';
 import { opIdText, stateKey, type StoredQueue, termsValue } from './checkpoint/keys.ts';
 import { DeadLetterQueues } from './dead-letter-queues.ts';
+import { routeDeadLetter } from './dead-letter-exchange.ts';
 import { FailureBursts } from './failure-bursts.ts';
 import {
   type DeadLetter,
@@ -20,7 +21,7 @@ import {
   queueAddress,
   readerClientId,
 } from './operations/declared-queue.ts';
-import { Message, type OpId } from './operations/message.ts';
+import { Message, type MessageContent, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { hasTerms, type QueueOrigin, type QueueTerms, termsWith } from './operations/queue-terms.ts';
 import { plainSubscription } from './operations/subscription.ts';
@@ -90,7 +91,7 @@ export class DeclaredQueues {
   readonly #bySource = new Map<string, DeclaredQueueView>();
   /** The result of `all`; null after a change. */
   #sorted: readonly DeclaredQueueView[] | null = null;
-  readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0 };
+  readonly #counts = { profile: 0, operator: 0, automatic: 0, subscription: 0, temporary: 0, client: 0 };
   /** No queue has a lower limit for its size. */
   #bytesMin = Infinity;
 
@@ -142,8 +143,8 @@ export class DeclaredQueues {
   }
 
   /** True if a queue that clients read would get a message of this size, but could never hold it. */
-  isTooLarge(address: string, bytes: number): boolean {
-    return bytes > this.#bytesMin && this.#state.router.isTooLargeForQueue(address, bytes);
+  isTooLarge(content: MessageContent, bytes: number): boolean {
+    return bytes > this.#bytesMin && this.#state.router.isTooLargeForQueue(content, bytes);
   }
 
   /** Starts a queue, or changes its settings and keeps its messages. If its kind of reader changes, it starts empty. */
@@ -319,16 +320,20 @@ export class DeclaredQueues {
     const source = exhausted === 0 ? null : this.get(letter.queue);
     if (source !== null) this.bursts.count(source.queue, exhausted, letter.at);
     const { name, form } = this.deadLetterQueues.targetOf(letter.queue);
-    if (this.get(name) === null) {
-      this.declare({ name, settings: form.settings }, opId, form.origin ?? origin);
-      this.onFirstDeadLetter?.(name);
-    }
+    const exchange = this.get(letter.queue)?.terms?.deadLetterExchange;
     const { observation } = this.#state.checkpoints;
-    for (const [n, { message, annotations, place }] of deadLetters.entries()) {
+    for (const [n, failed] of deadLetters.entries()) {
+      const { message, annotations, place } = failed;
       if (observation !== null)
         observation.origin =
           place === undefined ? null : { how: 'deadLetter', message: message.opId, ...place };
       const id = { seq: opId.seq, index: opId.index + n };
+      if (exchange !== undefined && routeDeadLetter(this.#state.router, failed, letter, exchange, id))
+        continue;
+      if (this.get(name) === null) {
+        this.declare({ name, settings: form.settings }, opId, form.origin ?? origin);
+        this.onFirstDeadLetter?.(name);
+      }
       this.#add(name, new Message(id, form.mark(message.content, letter)), annotations, form.limits);
     }
   }

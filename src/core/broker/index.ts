@@ -170,3 +170,14 @@ export {
   type Origin,
 } from './operations/trail-notes.ts';
 export { Trail } from './operations/trail.ts';
+export { X_MATCH } from './exchanges/binding-index.ts';
+export { DEAD_BECAUSE } from './operations/dead-letters.ts';
+export { asQueued, deathsOf, publicationOf, withPublication, type Death } from './operations/publication.ts';
+export {
+  EXCHANGE_TYPES,
+  exchangeDifference,
+  type Binding,
+  type BindingTarget,
+  type Exchange,
+  type RoutingChange,
+} from './operations/routing.ts';

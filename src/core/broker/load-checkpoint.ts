@@ -76,6 +76,8 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.deliveryBounds, (opId, value) =>
     required(registry.at(opId)?.record, 'the queue of stored bounds').deliveryBounds.restore(value),
   );
+  for (const kind of ['exchange', 'binding'] as const)
+    eachOf(checkpoints, KINDS[kind], (opId, value) => state.exchanges.restore(kind, opId, value));
   eachOf(checkpoints, KINDS.duplicateId, (opId, value) => state.duplicateIds.restore(opId, value));
   eachOf(checkpoints, KINDS.branch, (opId, value) => state.branches.restore(branchFrom(opId, value)));
   for (const branch of state.branches.unresolved())

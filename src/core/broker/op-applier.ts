@@ -77,6 +77,8 @@ export class OpApplier {
         this.#state.duplicateIds.addResend(op, opId, op.at);
         this.#state.registry.queue(op.address.slice(QUEUES.length))?.dispatcher.onRemembered(op.text);
         return APPLIED;
+      case 'changeRouting':
+        return { type: this.#state.router.changeRouting(op.change, opId) };
       case 'trimHistories':
         this.#state.duplicateIds.forgetResends(op.resendIds);
         this.#state.branches.forgetOutcomes(op.xaOutcomes);

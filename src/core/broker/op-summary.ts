@@ -1,10 +1,19 @@
 /** Says in an operator's words what an operation does, and to what. It shows no payload and no password. */
-import { shellQuote, unreachable, visibleText } from '../../base/index.ts';
+import {
+  isDefaultExchange,
+  isRoutedAddress,
+  publicationAt,
+  queueByKey,
+  shellQuote,
+  unreachable,
+  visibleText,
+} from '../../base/index.ts';
 import { ruleArguments, type AccessOp } from '../access/index.ts';
 import type { Broker } from './broker.ts';
 import { QUEUE_PREFIX, readerClientId } from './operations/declared-queue.ts';
 import type { OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
+import type { RoutingChange } from './operations/routing.ts';
 import type { TransactedWork } from './operations/submission.ts';
 
 const NAME_LENGTH_MAX = 200;
@@ -64,6 +73,8 @@ export function summariesOf(op: Op, broker: Names): readonly OpSummary[] {
     case 'defineQueue':
     case 'configureQueue':
       return one('command', `create or change queue ${quotedName(op.name)}`);
+    case 'changeRouting':
+      return one('command', routingText(op.change));
     case 'pauseQueue':
       return one('command', `${op.isPaused ? 'pause' : 'resume'} queue ${quotedName(op.name)}`);
     case 'purgeQueue':
@@ -107,11 +118,26 @@ const one = (kind: OpSummary['kind'], subject: string): OpSummary[] => [{ kind, 
 
 const messageFor = (address: string): OpSummary => ({
   kind: 'message',
-  subject: address.startsWith(QUEUE_PREFIX)
-    ? `queue ${quotedName(address.slice(QUEUE_PREFIX.length))}`
-    : `topic ${quotedName(address)}`,
+  subject: destinationText(address),
   count: 1,
 });
+
+function destinationText(address: string): string {
+  if (address.startsWith(QUEUE_PREFIX)) return `queue ${quotedName(address.slice(QUEUE_PREFIX.length))}`;
+  if (!isRoutedAddress(address)) return `topic ${quotedName(address)}`;
+  const publication = publicationAt(address);
+  return isDefaultExchange(publication.exchange)
+    ? `queue ${quotedName(queueByKey(publication))}`
+    : `exchange ${quotedName(publication.exchange)}`;
+}
+
+function routingText(change: RoutingChange): string {
+  if (change.type === 'declare') return `create exchange ${quotedName(change.exchange.name)}`;
+  if (change.type === 'delete') return `delete exchange ${quotedName(change.name)}`;
+  const { source, target, key } = change.binding;
+  const ends = `${target.kind} ${quotedName(target.name)} ${change.type === 'bind' ? 'to' : 'from'} exchange ${quotedName(source)}`;
+  return `${change.type} ${ends} with the key ${quotedName(key)}`;
+}
 
 const acknowledged = (subject: string, numbers: readonly number[]): OpSummary => ({
   kind: 'acknowledgement',

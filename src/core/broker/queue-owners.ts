@@ -1,5 +1,6 @@
 /** Finds the durable subscriptions and temporary queues of a user or a client ID, without a search through all queues. */
 import type { DeclaredQueue } from './operations/declared-queue.ts';
+import type { QueueOwner } from './operations/queue-terms.ts';
 
 type User = string | null;
 const NONE: ReadonlySet<string> = new Set();
@@ -24,6 +25,11 @@ export class QueueOwners {
   /** The names of the user's temporary queues. Null: those of anonymous clients. */
   temporariesOf(user: User): ReadonlySet<string> {
     return this.#temporaries.get(user) ?? NONE;
+  }
+
+  /** The same for one of the user's clients. */
+  temporariesOfClient({ container, user }: QueueOwner): ReadonlySet<string> {
+    return this.#byClientId.temporary.get(container)?.get(user) ?? NONE;
   }
 
   /** The users who have such a queue under this client ID. Global subscriptions and anonymous clients don't count. */

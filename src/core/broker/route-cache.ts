@@ -4,6 +4,7 @@
  * to 0.2 µs and the tree 1 to 4 µs. A publish without a kept result costs a tenth to a third more. Invariant: a kept
  * result equals a new one.
  */
+import type { ExchangeRoute } from './exchanges/exchange-route.ts';
 import type { Queue } from './queues/queue.ts';
 import type { Qos } from './operations/message.ts';
 import type { Session } from './sessions/session.ts';
@@ -21,6 +22,8 @@ export type Recipients = Readonly<{
   sessions: readonly Recipient[];
   queues: readonly Queue[];
   undecided?: readonly Queue[] | undefined;
+  /** Only for an exchange. With `readsHeaders`, a message reaches only some of the queues. */
+  route?: Pick<ExchangeRoute, 'steps' | 'readsHeaders'> | undefined;
 }>;
 
 /** Limits for the number of addresses and for all their recipients together. */
@@ -39,12 +42,17 @@ export class RouteCache {
   #byAddress = new Map<string, Recipients>();
   #count = 0;
   #skipped = 0;
+  /** The latest result is kept in any case, because each message asks several times. */
+  #last: Readonly<{ address: string; recipients: Recipients }> | null = null;
 
   get(address: string): Recipients | undefined {
-    return this.#byAddress.get(address);
+    return (
+      this.#byAddress.get(address) ?? (this.#last?.address === address ? this.#last.recipients : undefined)
+    );
   }
 
   set(address: string, recipients: Recipients): void {
+    this.#last = { address, recipients };
     const count = recipients.sessions.length + recipients.queues.length;
     if (count > RECIPIENTS_MAX || address.length > ADDRESS_LENGTH_MAX) return;
     if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) {
@@ -58,6 +66,7 @@ export class RouteCache {
 
   /** Clears all results. Call this for every new, changed or deleted subscription. */
   clear(): void {
+    this.#last = null;
     if (this.#byAddress.size === 0) return;
     this.#byAddress = new Map();
     this.#count = 0;

@@ -3,6 +3,11 @@
  * many of its subscriptions match. In addition, each matching queue gets one copy for all of its members. Source: MQTT
  * 5.0 §3.3.4, §3.8.3.1, §4.8.2; MQTT-3.3.5-1 of 3.1.1.
  */
+import { isRoutedAddress, publicationAt } from '../../base/index.ts';
+import { headersOf, routeOf, ROUTE_STEPS_MAX } from './exchanges/exchange-route.ts';
+import type { Headers } from './exchanges/binding-index.ts';
+import type { Exchanges } from './exchanges/exchanges.ts';
+import type { RoutingChange } from './operations/routing.ts';
 import { subscriptionBytes, type StateBytes } from './checkpoint/state-bytes.ts';
 import { Queue } from './queues/queue.ts';
 import type { QueueRegistry, Subscriber } from './groups/queue-registry.ts';
@@ -40,6 +45,8 @@ import type { FilterTree } from './topics/filter-tree.ts';
 
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
+const NO_SESSIONS: readonly Recipient[] = [];
+
 export type RouteResult = 'matched' | 'unmatched' | 'refused';
 
 /**
@@ -51,6 +58,7 @@ export const GROUP_STEPS = 8;
 export type RouterDeps = Readonly<{
   tree: FilterTree<Subscriber, Subscription | null>;
   registry: QueueRegistry;
+  exchanges: Exchanges;
   ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
@@ -64,6 +72,7 @@ export class Router {
   readonly selectors = new SelectorBudget();
   readonly #tree: RouterDeps['tree'];
   readonly #registry: QueueRegistry;
+  readonly #exchanges: Exchanges;
   readonly #ready: ReadyMembers;
   readonly #locals: LocalQueues;
   readonly #drops: DropCounter;
@@ -73,10 +82,11 @@ export class Router {
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, registry, ready, locals, drops, clientDrops, stateBytes }: RouterDeps) {
+  constructor({ tree, registry, exchanges, ready, locals, drops, clientDrops, stateBytes }: RouterDeps) {
     this.#stateBytes = stateBytes;
     this.#tree = tree;
     this.#registry = registry;
+    this.#exchanges = exchanges;
     this.#ready = ready;
     this.#locals = locals;
     this.#drops = drops;
@@ -156,7 +166,28 @@ export class Router {
   /** Removes a declared queue that clients read. Returns false if there is none of this name. */
   endQueue(name: string): boolean {
     this.#routeCache.clear();
+    this.#exchanges.onQueueEnded(name);
     return this.#registry.endQueue(name);
+  }
+
+  changeRouting(change: RoutingChange, opId: OpId): 'applied' | 'absent' | 'refused' {
+    this.#routeCache.clear();
+    return this.#exchanges.apply(change, opId);
+  }
+
+  /** True if the address is that of an exchange whose bindings are too much work for one message. */
+  isRouteTooLong(address: string): boolean {
+    return (
+      isRoutedAddress(address) && (this.#recipientsOf(address, null).route?.steps ?? 0) > ROUTE_STEPS_MAX
+    );
+  }
+
+  /** Like `recipientsOf`, but leaves out the queues that a headers exchange does not choose for this message. */
+  recipientsFor(content: MessageContent, from: string | null): Recipients {
+    const recipients = this.#recipientsOf(content.address, from);
+    return recipients.route?.readsHeaders === true && recipients.queues.length > 0
+      ? this.#routed(content.address, headersOf(content))
+      : recipients;
   }
 
   /** True if a declared queue gets the messages of this address. */
@@ -185,8 +216,8 @@ export class Router {
   }
 
   /** See `DeclaredQueues.isTooLarge`. */
-  isTooLargeForQueue(address: string, bytes: number): boolean {
-    const { queues } = this.#recipientsOf(address, null);
+  isTooLargeForQueue(content: MessageContent, bytes: number): boolean {
+    const { queues } = this.recipientsFor(content, null);
     return queues.some(
       ({ declared }) =>
         declared !== null &&
@@ -219,8 +250,15 @@ export class Router {
     return sessions.length + queues.length;
   }
 
-  /** The work that the selectors of subscriptions would have with this message now, until it exceeds their limit. */
+  /**
+   * The work that the selectors of subscriptions would have with this message now, until it exceeds their limit. The work of
+   * an exchange counts as such.
+   */
   selectorStepsFor(content: MessageContent): number {
+    if (isRoutedAddress(content.address))
+      return (
+        (this.#recipientsOf(content.address, null).route?.steps ?? 0) * (SELECTOR_STEPS_MAX / ROUTE_STEPS_MAX)
+      );
     if (!this.#registry.mayHaveFilters) return 0;
     const { queues } = this.#recipientsOf(content.address, null);
     return queues.some(hasFilter)
@@ -256,7 +294,7 @@ export class Router {
 
   /** Returns the recipients that `route` would give the message to; null if it would be refused. */
   accepting(message: Message, from: string | null, container: string | null): Recipients | null {
-    const recipients = this.selectors.select(this.#recipientsOf(message.address, from), message, container);
+    const recipients = this.selectors.select(this.recipientsFor(message, from), message, container);
     const { sessions, queues } = recipients;
     if (isUndecided(recipients, message)) return null;
     if (sessions.some((recipient) => isQueueFull(recipient, message))) return null;
@@ -274,7 +312,7 @@ export class Router {
     space: PlannedSpace,
     from: string | null = null,
   ): Recipients | null {
-    const recipients = this.selectors.select(this.#recipientsOf(message.address, from), message, container);
+    const recipients = this.selectors.select(this.recipientsFor(message, from), message, container);
     if (isUndecided(recipients, message)) return null;
     for (const { session, qos } of recipients.sessions)
       if (
@@ -315,7 +353,7 @@ export class Router {
   routeOverfilling(message: Message, container: string | null): RouteResult {
     // Its selectors were within their limit, so other messages of the entry must not use up its budget.
     this.selectors.renew();
-    const recipients = this.selectors.select(this.#recipientsOf(message.address, null), message, container);
+    const recipients = this.selectors.select(this.recipientsFor(message, null), message, container);
     return this.fanOut(message, recipients, null, 'overfill');
   }
 
@@ -387,6 +425,11 @@ export class Router {
   #recipientsOf(address: string, from: string | null): Recipients {
     const cached = this.#routeCache.get(address);
     if (cached !== undefined) return cached;
+    if (isRoutedAddress(address)) {
+      const routed = this.#routed(address, null);
+      this.#routeCache.set(address, routed);
+      return routed;
+    }
     const sessions: Writable<Recipient>[] = [];
     const queues: Queue[] = [];
     const bySession = new Map<Session, Writable<Recipient>>();
@@ -420,6 +463,16 @@ export class Router {
     // With "no local" subscriptions, the recipients depend on the publisher, so they can't be reused.
     if (noLocals === 0) this.#routeCache.set(address, recipients);
     return recipients;
+  }
+
+  #routed(address: string, headers: Headers | null): Recipients {
+    const { queues: names, steps, readsHeaders } = routeOf(this.#exchanges, publicationAt(address), headers);
+    const queues: Queue[] = [];
+    for (const name of names) {
+      const queue = this.#registry.queue(name);
+      if (queue !== null) queues.push(queue);
+    }
+    return { sessions: NO_SESSIONS, queues, route: { steps, readsHeaders } };
   }
 
   /** Delivers at the lower of the two QoS. Source: MQTT-3.8.4-6. */

@@ -135,7 +135,7 @@ export class SpaceLimits {
   /** True if a recipient of this message is blocked. Nobody could be told of a message with QoS 0, so that passes. */
   refuses(content: MessageContent, { sender, from = null, settles }: Origin): boolean {
     if (content.qos === 0) return false;
-    const { sessions, queues } = this.#state.router.recipientsOf(content.address, from);
+    const { sessions, queues } = this.#state.router.recipientsFor(content, from);
     const { isTight } = this;
     for (const { session, qos } of sessions)
       if (

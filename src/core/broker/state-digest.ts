@@ -24,6 +24,7 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
   for (const { key, value } of state.access.entries()) digest.add(key, value);
   for (const { key, value } of state.duplicateIds.entries()) digest.add(key, value);
   for (const { key, value } of state.branches.entries()) digest.add(key, value);
+  for (const { key, value } of state.exchanges.entries()) digest.add(key, value);
   for (const session of state.sessions.all()) {
     const opId = sessionOpId(session);
     digest.add(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));

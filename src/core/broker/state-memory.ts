@@ -1,6 +1,8 @@
 /** The memory of the state, and how much an operation would add to it. Source: docs/reference/limits.md, "Memory". */
 import type { StateKind, StateUse } from '../../base/index.ts';
 import {
+  bindingBytes,
+  exchangeBytes,
   HANDSHAKE_BYTES,
   QUEUE_BYTES,
   queueBytes,
@@ -12,6 +14,7 @@ import {
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { MessageContent } from './operations/message.ts';
 import type { History, Op } from './operations/op.ts';
+import type { RoutingChange } from './operations/routing.ts';
 import { subscriptionKey } from './operations/subscription.ts';
 import type { State } from './state.ts';
 import { preparedBytes } from './xa/stored-branch.ts';
@@ -92,6 +95,7 @@ export class StateMemory {
     }
     if (op.type === 'openSession') return this.#ofSession(op);
     if (op.type === 'subscribe') return this.#ofSubscriptions(op);
+    if (op.type === 'changeRouting') return this.#ofRouting(op.change);
     if (op.type === 'defineQueue') return this.#queues.get(op.name) === null ? queueBytes(op) : 0;
     return op.type === 'access' || op.type === 'adopt' ? access.growthOf(op.change) : 0;
   }
@@ -100,6 +104,12 @@ export class StateMemory {
   ofSubscriptionsOf(clientId: string): number {
     const subscriptions = this.#state.sessions.get(clientId)?.subscriptions.values() ?? [];
     return Array.from(subscriptions, subscriptionBytes).reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  #ofRouting(change: RoutingChange): number {
+    if (this.#state.exchanges.outcomeWithoutEffect(change) !== null) return 0;
+    if (change.type === 'declare') return exchangeBytes(change.exchange);
+    return change.type === 'bind' ? bindingBytes(change.binding) : 0;
   }
 
   #ofMessage(message: Retainable): number {

@@ -4,6 +4,7 @@ import { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { PagingSizes } from './checkpoint/paging.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
+import { Exchanges } from './exchanges/exchanges.ts';
 import { QueueRegistry, type Subscriber } from './groups/queue-registry.ts';
 import type { GeneratedHeaders } from './operations/generated-headers.ts';
 import type { Subscription } from './operations/subscription.ts';
@@ -33,6 +34,7 @@ export type State = Readonly<{
   drops: DropCounter;
   clientDrops: ClientDrops;
   registry: QueueRegistry;
+  exchanges: Exchanges;
   router: Router;
 }>;
 
@@ -56,6 +58,7 @@ export function emptyState(
   const registry = new QueueRegistry({ checkpoints, ready, tree, locals, drops, clientDrops });
   registry.dispatch.idIndexes.headers = headers;
   registry.dispatch.idIndexes.bytesMax = paging.idIndexBytes ?? registry.dispatch.idIndexes.bytesMax;
+  const exchanges = new Exchanges(checkpoints, (name) => registry.queue(name) !== null);
   return {
     checkpoints,
     sessions: new DurableSessions(checkpoints),
@@ -70,8 +73,10 @@ export function emptyState(
     drops,
     clientDrops,
     registry,
+    exchanges,
     router: new Router({
       tree,
+      exchanges,
       registry,
       ready,
       locals,

@@ -2,6 +2,7 @@
  * Applies `submit` and `transact`. Everything is checked before anything changes, and only against state that both
  * servers have. Source: PROTOCOL.md §1 (state).
  */
+import { isRoutedAddress } from '../../base/index.ts';
 import { queuedBytes } from './checkpoint/stored-page.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { Message, NO_OP_ID, type MessageContent, type OpId } from './operations/message.ts';
@@ -36,6 +37,7 @@ const QUEUES_AT_A_TIME = 32;
 
 const ACCEPTED: SubmitOutcome = { type: 'accepted', duplicates: 0 };
 const DUPLICATE: SubmitOutcome = { type: 'accepted', duplicates: 1 };
+const UNROUTED: SubmitOutcome = { ...ACCEPTED, unrouted: [0] };
 export const MESSAGE_GONE: Rejection = { type: 'rejected', why: 'gone', address: '' };
 
 export class Submissions {
@@ -55,9 +57,10 @@ export class Submissions {
     const message = new Message(opId, op.content);
     const rejection = this.#whyNever(message);
     if (rejection !== null) return rejection;
-    if (router.route(message, null, op.sender.container) === 'refused') return rejected('full', message);
+    const routed = router.route(message, null, op.sender.container);
+    if (routed === 'refused') return rejected('full', message);
     duplicateIds.add(op.sender, op, opId, op.at);
-    return ACCEPTED;
+    return routed === 'unmatched' && isRoutedAddress(message.address) ? UNROUTED : ACCEPTED;
   }
 
   /** Each send takes one op ID, and then each rejected message one. */
@@ -75,7 +78,12 @@ export class Submissions {
       this.#queues.applyRequeue(requeue, { seq, index: next });
       next += reject.numbers.length;
     }
-    return { type: 'accepted', duplicates: sends.length - planned.size };
+    const accepted = { type: 'accepted', duplicates: sends.length - planned.size } as const;
+    const unrouted: number[] = [];
+    for (const { message, recipients } of planned.values())
+      if (recipients.route !== undefined && recipients.queues.length === 0)
+        unrouted.push(message.opId.index - index);
+    return unrouted.length === 0 ? accepted : { ...accepted, unrouted };
   }
 
   /**
@@ -143,10 +151,21 @@ export class Submissions {
       const rejection = this.#whyNever(message);
       if (rejection !== null) return rejection;
       const recipients = router.plan(message, sender.container, space, from);
-      if (recipients === null) return rejected('full', message);
+      if (recipients === null) return this.#fullFor(message, space);
       planned.set(send, { message, recipients });
     }
     return planned;
+  }
+
+  /** `space` has counted the message only up to the first queue that is full. */
+  #fullFor(message: Message, space: PlannedSpace): Rejection {
+    if (!isRoutedAddress(message.address)) return rejected('full', message);
+    const { queues } = this.#state.router.recipientsFor(message, null);
+    const full = queues.filter(
+      (queue) =>
+        queue.mayRefuse && (space.isOverfull(queue.messages, queue.bounds) || queue.refuses(message)),
+    );
+    return { ...rejected('full', message), queues: full.map(({ name }) => name) };
   }
 
   /** Returns the queues that would be full if they got all these messages. */
@@ -211,8 +230,9 @@ export class Submissions {
   #whyNever(message: Message): Rejection | null {
     const { address } = message;
     if (this.#queues.isMissing(address)) return rejected('unknown', message);
+    if (this.#state.router.isRouteTooLong(address)) return rejected('selectors', message);
     // With QoS 0 no sender is told, so the queue drops and counts it.
-    return message.qos > 0 && this.#queues.isTooLarge(address, message.bytes)
+    return message.qos > 0 && this.#queues.isTooLarge(message, message.bytes)
       ? rejected('tooLarge', message)
       : null;
   }

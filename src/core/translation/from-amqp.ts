@@ -11,6 +11,7 @@ import {
   NO_SECTION,
   overAmqpLimit,
   type AmqpReader,
+  valueText,
 } from '../amqp/index.ts';
 import {
   DEFAULT_PRIORITY,
@@ -20,7 +21,6 @@ import {
   type MessageHeader,
 } from '../broker/index.ts';
 import { DESTINATION_KINDS, parseAddress, type DestinationKind, type Naming } from './addresses.ts';
-import { valueText } from './json.ts';
 import { DUPLICATE_ID_PROPERTY, duplicateIdIn, MARK_ANNOTATION } from './received-mark.ts';
 import { DEAD_LETTER_ANNOTATION } from './to-amqp.ts';
 import { stampSections, USER_ID, userIdIn, type UserIdRule } from './user-id.ts';

@@ -10,6 +10,7 @@ import {
   NO_SECTION,
   type AmqpMessage,
   type AmqpValue,
+  valueText,
 } from '../amqp/index.ts';
 import type { NamedProperties } from '../broker/index.ts';
 import {
@@ -23,7 +24,6 @@ import {
   type WrittenAddress,
 } from './addresses.ts';
 import { JMS_TYPES, type JmsType } from './jms-view.ts';
-import { valueText } from './json.ts';
 import { PAIRS_ANNOTATION, pairsOf, valueIn } from './to-amqp.ts';
 
 /** Times are ms since 1970 on the sender's clock; 0: none. */

@@ -29,7 +29,7 @@ export {
   withRemainingDelay,
   type OutgoingTerms,
 } from './to-amqp.ts';
-export { bodyIncludes, toMqtt } from './to-mqtt.ts';
+export { bodyIncludes, bodyOf, toMqtt } from './to-mqtt.ts';
 export {
   originalQueueOf,
   withOriginalTopic,
@@ -43,8 +43,8 @@ export { hopOf, hopsAfter, storedHops, withStoredHops } from './hops.ts';
 export { delayOf, fromJms, type JmsMessage } from './from-jms.ts';
 export { toJms, type DeliveredJms } from './to-jms.ts';
 export { isMark, NO_ID_MARK, rememberedId } from './received-mark.ts';
-export { valueText } from './json.ts';
+export { valueText } from '../amqp/index.ts';
 export { jmsViewOf } from './jms-view.ts';
 export { exportLine, importLine } from './message-line.ts';
 export { LineError } from './typed-json.ts';
-export { mqttStamp, type UserIdRule } from './user-id.ts';
+export { mqttStamp, userIdIn, type UserIdRule } from './user-id.ts';

@@ -8,11 +8,11 @@ import {
   NO_SECTION,
   unlessMalformed,
   type AmqpValue,
+  valueText,
 } from '../amqp/index.ts';
 import { cachedFieldsOf, Message, NO_OP_ID, type MessageContent } from '../broker/index.ts';
 import type { JmsView } from '../../reports/index.ts';
 import { addressText } from './addresses.ts';
-import { valueText } from './json.ts';
 
 /** In the order of their numbers in `x-opt-jms-msg-type`. */
 export const JMS_TYPES = [

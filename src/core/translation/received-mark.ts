@@ -4,9 +4,8 @@
  * a message annotation in AMQP, a header in STOMP, and `originalTransactionId` in OpenWire. Source: docs/clients/jms.md.
  */
 import { textHash } from '../../base/index.ts';
-import type { AmqpMessage, AmqpValue } from '../amqp/index.ts';
+import { valueText, type AmqpMessage, type AmqpValue } from '../amqp/index.ts';
 import type { Message } from '../broker/index.ts';
-import { valueText } from './json.ts';
 
 export const DUPLICATE_ID_PROPERTY = '_AMQ_DUPL_ID';
 export const MARK_ANNOTATION = 'x-opt-lockstep-received';

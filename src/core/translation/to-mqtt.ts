@@ -12,6 +12,8 @@ import {
   unlessMalformed,
   type AmqpProperties,
   type AmqpValue,
+  valueJson,
+  valueText,
 } from '../amqp/index.ts';
 import {
   decodeMessageProperties,
@@ -21,7 +23,6 @@ import {
   type MessageHeader,
   type NamedProperties,
 } from '../broker/index.ts';
-import { valueJson, valueText } from './json.ts';
 import { FIELD_BYTES_MAX, mqttText } from './mqtt-text.ts';
 import { bufferOf, HOPS_PROPERTY } from './to-amqp.ts';
 import { userIdIn } from './user-id.ts';

@@ -81,6 +81,24 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
     todo: 'delete abandoned ones with `lockstep clients unsubscribe`',
     command: 'lockstep clients list',
   },
+  'autoQueues.declaredMax': {
+    what: 'queues that AMQP 0-9-1 clients have declared',
+    holder: 'with names like',
+    todo: 'delete unused ones with `lockstep queue delete`',
+    command: 'lockstep queue list',
+  },
+  'autoQueues.exchangesMax': {
+    what: 'exchanges',
+    holder: 'with names like',
+    todo: 'delete unused ones with `lockstep exchange delete`',
+    command: 'lockstep exchange list',
+  },
+  'autoQueues.bindingsMax': {
+    what: 'bindings',
+    holder: 'of the exchange',
+    todo: 'remove unused ones with `lockstep exchange unbind`',
+    command: 'lockstep exchange list',
+  },
   'autoQueues.temporaryMax': {
     what: 'temporary queues and topics',
     holder: 'of the client',

@@ -36,6 +36,7 @@ const DROP_TEXTS = {
   age: 'older than limits.ageMax',
   disk: 'a disk was nearly full',
   abandoned: 'the client did not come back',
+  rejected: 'rejected by a consumer',
   deleted: 'deleted with the queue',
   selectors: 'too much work for the selectors',
 } as const;
@@ -50,6 +51,7 @@ const ORIGIN_TEXTS = {
   operator: 'created by an operator',
   automatic: 'created on first use',
   subscription: 'a durable subscription',
+  client: 'declared by a client',
 } as const;
 
 /** Returns null for a queue of the profile. */
@@ -167,6 +169,8 @@ export const DROP_ADVICE: Readonly<Record<DropReason, string>> = {
   age: LIMIT_ADVICE,
   expired: 'make sure that consumers read in time, or send with a longer expiry',
   disk: 'free disk space on both servers',
+  rejected:
+    'to keep rejected messages, give the queue a deadLetterExchange or a deadLetterQueue in queueSettings',
   abandoned: 'make sure that clients come back in time',
   deleted: 'if such messages matter, read them before their queue is deleted',
   selectors: 'shorten the properties that selectors search, or use fewer selectors',

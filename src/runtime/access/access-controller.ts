@@ -3,6 +3,7 @@
  * (ACL). The rules are looked up for each request, so a committed change applies from the next request on.
  * Source: MQTT 3.1.1 §5.4.
  */
+import { QUEUES } from '../../base/index.ts';
 import { withoutShare, type AclChecker } from '../../core/access/index.ts';
 import { temporaryDestination, type UserIdRule } from '../../core/translation/index.ts';
 import type {
@@ -19,12 +20,16 @@ import { collectedTopicsOf, slashSpellingsOf, virtualTopicsOf } from './destinat
 import type { ClientDirectory, DirectoryView } from './directory-access.ts';
 import { LoginMethods, type AccessDeps } from './login-methods.ts';
 
-type Acl = Pick<AclChecker, 'mayPublish' | 'maySubscribe' | 'mayAdminister' | 'denies' | 'deniesBoth'>;
+type Acl = Pick<
+  AclChecker,
+  'mayPublish' | 'maySubscribe' | 'mayAdminister' | 'mayUseExchange' | 'denies' | 'deniesBoth'
+>;
 
 const NO_ACCESS: Acl = {
   mayPublish: () => false,
   maySubscribe: () => false,
   mayAdminister: () => false,
+  mayUseExchange: () => false,
   denies: () => true,
   deniesBoth: () => true,
 };
@@ -146,6 +151,19 @@ export class AccessController implements Access {
 
   mayAdminister(identity: ClientIdentity, queue: string): boolean {
     return this.#deps.options.queueAdmin === 'use' || this.#aclOf(identity).mayAdminister(queue);
+  }
+
+  mayUseExchange(identity: ClientIdentity, exchange: string, action: 'publish' | 'subscribe'): boolean {
+    return this.#aclOf(identity).mayUseExchange(exchange, action);
+  }
+
+  mayPublishToAllQueues(identity: ClientIdentity, prefix: string): boolean {
+    const acl = this.#aclOf(identity);
+    // No rule can have a control character, so only wildcards match these names.
+    const unnamed = ['\u0001', '\u0001.\u0001'].map((name) => QUEUES + prefix + name);
+    return (
+      unnamed.every((address) => acl.mayPublish(address)) && !acl.denies('publish', `${QUEUES}${prefix}+`)
+    );
   }
 
   deniedQueueTopic(identity: ClientIdentity, address: string, topicPrefix = ''): string | null {

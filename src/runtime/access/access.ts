@@ -111,6 +111,10 @@ export interface Access {
   maySubscribe(identity: ClientIdentity, filter: string, topicPrefix?: string): boolean;
   /** Returns false if the client may not create or delete this queue, even if it may use it. */
   mayAdminister(identity: ClientIdentity, queue: string): boolean;
+  /** `subscribe`: it may bind something to the exchange. */
+  mayUseExchange(identity: ClientIdentity, exchange: string, action: 'publish' | 'subscribe'): boolean;
+  /** `prefix`: that of a virtual host. */
+  mayPublishToAllQueues(identity: ClientIdentity, prefix: string): boolean;
   /** Returns the filter of a topic that the queue at this address collects, and whose rules keep the client from it; otherwise null. */
   deniedQueueTopic(identity: ClientIdentity, address: string, topicPrefix?: string): string | null;
   /** Returns null if senders choose their JMSXUserID. */

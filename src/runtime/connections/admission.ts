@@ -77,7 +77,7 @@ export class Admission {
     const bytes = payload.length + properties.length;
     const topic = header === undefined ? this.#topicRefusal(address) : null;
     if (topic !== null) return topic;
-    if (isAnswered && broker.queues.isTooLarge(address, bytes)) return refused('tooLarge');
+    if (isAnswered && broker.queues.isTooLarge(content, bytes)) return refused('tooLarge');
     const selectors = broker.selectorStepsFor(content) > SELECTOR_STEPS_MAX ? refused('selectors') : null;
     // An empty retained message deletes one, and so frees space.
     if ((isAnswered && selectors !== null) || (isRetained && payload.length === 0)) return selectors;

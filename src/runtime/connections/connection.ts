@@ -5,6 +5,7 @@ import type { ClientIdentity } from '../access/index.ts';
 import type { OutputAccount } from './delivery/output-account.ts';
 import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 import type { ClientLogin } from './login.ts';
+import type { ProtocolHandler } from './protocol-handler.ts';
 import type { ClientTraffic } from './traffic/client-traffic.ts';
 
 /** What a client and its protocol have agreed on. `keepAliveSeconds`: 0 for none. */
@@ -40,6 +41,8 @@ export interface Connection {
   readonly mustWait: boolean;
   /** Called for each `write`. */
   onWrite: (() => void) | null;
+  /** Lets another handler take the connection, before the first has read anything. */
+  handOver(handler: ProtocolHandler): void;
   /** Processes what the client has sent, as far as possible now. */
   read(): void;
   /** If the connection waits in the queue for reading, it gets its turn now. */

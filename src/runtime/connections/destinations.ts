@@ -4,16 +4,18 @@
  * server is active. Callbacks that wait for a commit are not called if the server stops being
  * active first.
  */
-import type { VirtualTopics } from '../../base/index.ts';
+import type { QueueDeclaration, VirtualTopics } from '../../base/index.ts';
 import type {
   BranchTerms,
   Op,
   PendingBranch,
   ConsumerOptions,
   DeclaredQueueView,
+  Queue,
   QueueConsumer,
   QueueOwner,
   Rejection,
+  RoutingChange,
   Sender,
   Submission,
   SubmitOutcome,
@@ -159,7 +161,47 @@ export interface DestinationQuotas {
   holdsAutomaticPlace(queue: DeclaredQueueView): boolean;
 }
 
+/** When the queues of AMQP 0-9-1 clients end. Each is named as in the broker. */
+export interface Lifetimes {
+  /**
+   * The client's exclusive queues last until the result is called. `onBehind`: one of them is full, so the client must be
+   * disconnected.
+   */
+  addOwner(owner: DestinationOwner, onBehind: (queue: string) => void): () => void;
+  /** Starts the time of `x-expires` again. */
+  used(name: string): void;
+  /** Deletes an auto-delete queue if that was its last consumer. */
+  consumerLeft(name: string): void;
+  /** Call this if a message would have to wait for this queue. */
+  onFull(name: string): void;
+}
+
+/** As in `RoutingChange`. */
+export type RoutingOutcome = 'applied' | 'absent' | 'refused';
+
+/** What AMQP 0-9-1 clients declare. Only a current pair may use this. Decide about a queue in the callback of `find`. */
+export interface Declarations {
+  readonly lifetimes: Lifetimes;
+  /** Calls `then` when no change of the queue is pending. An exclusive queue without its connection is deleted first. */
+  find(name: string, then: (queue: DeclaredQueueView | null) => void): void;
+  /** Proposes a queue that is missing. `owner`: null unless it is exclusive. */
+  create(
+    name: string,
+    declaration: QueueDeclaration,
+    owner: DestinationOwner | null,
+  ): DestinationRefusal | null;
+  /** Call this before a consumer is opened. It may propose a change. */
+  expectConsumer(queue: DeclaredQueueView): void;
+  /** Proposes to delete a queue that clients have created. With `ifEmpty`, it stays if a message arrives first. */
+  delete(queue: DeclaredQueueView, ifEmpty: boolean): DestinationRefusal | null;
+  /** Removes the messages that no consumer has. */
+  purge(queue: Queue, done: (messages: number) => void): void;
+  /** Writes nothing, and calls `done` at once, if it would have no effect or exceed a limit. */
+  changeRouting(change: RoutingChange, done: (outcome: RoutingOutcome | DestinationRefusal) => void): void;
+}
+
 export interface Destinations {
+  readonly declarations: Declarations;
   readonly subscriptions: Subscriptions;
   readonly sends: DestinationSends;
   readonly quotas: DestinationQuotas;

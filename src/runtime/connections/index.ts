@@ -17,6 +17,9 @@ export { type StompOptions } from './stomp/options.ts';
 export { mqttProtocol, type MqttProtocolDeps, type SysInfoSource } from './mqtt/mqtt-protocol.ts';
 export { liveBoundsOf, mqttOptions, sessionLimitsOf, type MqttOptions } from './mqtt/options.ts';
 export {
+  type Declarations,
+  type Lifetimes,
+  type RoutingOutcome,
   type DestinationOwner,
   type DestinationRefusal,
   type Destinations,

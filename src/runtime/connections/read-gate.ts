@@ -17,10 +17,10 @@ export class ReadGate implements PacedProducer, Uploader {
   receivedBytes = 0;
   /** The server has closed its side, and collects the last sends before a switchover. They would otherwise be lost. */
   isCollecting = false;
+  handler: ProtocolHandler;
   readonly holder: Connection;
   readonly resume: () => void;
   readonly #context: ConnectionContext;
-  readonly #handler: ProtocolHandler;
   /** The last congestion that this connection has met, and the number of processed bytes at which it has to wait. */
   #allowance: Readonly<{ congestion: number; until: number }> | null = null;
   /** Number of messages that the pacer has granted. */
@@ -33,7 +33,7 @@ export class ReadGate implements PacedProducer, Uploader {
 
   constructor(context: ConnectionContext, handler: ProtocolHandler, connection: Connection) {
     this.#context = context;
-    this.#handler = handler;
+    this.handler = handler;
     this.holder = connection;
     this.resume = () => connection.read();
   }
@@ -43,7 +43,7 @@ export class ReadGate implements PacedProducer, Uploader {
     return (
       !memoryAlarm.isOn ||
       this.isCollecting ||
-      (memoryAlarm.hasAllowance && (this.holder.session ?? this.#handler).isReceiver === true)
+      (memoryAlarm.hasAllowance && (this.holder.session ?? this.handler).isReceiver === true)
     );
   }
 
@@ -53,14 +53,12 @@ export class ReadGate implements PacedProducer, Uploader {
     const isAllowanceUsed = this.#isAllowanceUsed();
     if (!isAllowanceUsed && !context.isThrottling()) return false;
     if (context.isOverloaded()) return true;
-    return (
-      (isAllowanceUsed || this.#handler.hasFlowControl !== true) && this.#handler.nextInput !== 'control'
-    );
+    return (isAllowanceUsed || this.handler.hasFlowControl !== true) && this.handler.nextInput !== 'control';
   }
 
   get isPaced(): boolean {
     if (!this.#context.pacer.isPacing || this.#isExempt) return false;
-    return this.#messagesRead() >= this.#granted && this.#handler.nextInput === 'message';
+    return this.#messagesRead() >= this.#granted && this.handler.nextInput === 'message';
   }
 
   grant(messages: number): void {
@@ -71,7 +69,7 @@ export class ReadGate implements PacedProducer, Uploader {
   /** Lets the handler read. `isLast`: the connection is about to end, so it is not paced. */
   read(isLast: boolean): void {
     const { pacer, traffic, throttled } = this.#context;
-    const handler = this.#handler;
+    const handler = this.handler;
     if (this.#readFrom !== null) return handler.read();
     const before = handler.bufferedBytes;
     // The acknowledgements of a consumer must not wait behind its own messages.
@@ -88,7 +86,7 @@ export class ReadGate implements PacedProducer, Uploader {
 
   /** Returns false if a large message must wait before more of it is read. `needsMore`: nothing else holds it up. */
   mayUpload(needsMore: boolean): boolean {
-    const { uploadBytes, bufferedBytes } = this.#handler;
+    const { uploadBytes, bufferedBytes } = this.handler;
     return this.#context.uploadGate.mayRead(this, uploadBytes ?? bufferedBytes, needsMore);
   }
 
@@ -103,7 +101,7 @@ export class ReadGate implements PacedProducer, Uploader {
 
   /** Queues the connection if it has bytes that must wait. Returns true if so. */
   enqueue(): boolean {
-    if (this.#handler.bufferedBytes === 0) return false;
+    if (this.handler.bufferedBytes === 0) return false;
     if (this.isThrottled) this.#context.throttled.add(this.resume);
     else if (this.isPaced) this.#context.pacer.request(this);
     else return false;
@@ -112,7 +110,7 @@ export class ReadGate implements PacedProducer, Uploader {
 
   /** Call this after the handler has delivered. */
   delivered(): void {
-    const messages = (this.#handler.delivered ?? 0) - this.#delivered;
+    const messages = (this.handler.delivered ?? 0) - this.#delivered;
     if (messages === 0) return;
     this.#delivered += messages;
     const { pacer } = this.#context;
@@ -131,13 +129,11 @@ export class ReadGate implements PacedProducer, Uploader {
 
   /** The leading upload is in the way of all others. */
   get #waitsForMemory(): boolean {
-    return (
-      this.#handler.nextInput === 'message' && !this.#context.uploadGate.isLeading(this) && !this.maySend
-    );
+    return this.handler.nextInput === 'message' && !this.#context.uploadGate.isLeading(this) && !this.maySend;
   }
 
   get #isBehind(): boolean {
-    return (this.#handler.undelivered ?? 0) >= BEHIND_MESSAGES;
+    return (this.handler.undelivered ?? 0) >= BEHIND_MESSAGES;
   }
 
   #messagesRead(): number {
@@ -147,7 +143,7 @@ export class ReadGate implements PacedProducer, Uploader {
   #isAllowanceUsed(): boolean {
     const congestion = this.#context.congestion();
     if (congestion === null) return false;
-    const processed = this.receivedBytes - this.#handler.bufferedBytes;
+    const processed = this.receivedBytes - this.handler.bufferedBytes;
     if (this.#allowance?.congestion !== congestion)
       this.#allowance = { congestion, until: processed + CONGESTION_BYTES };
     return processed >= this.#allowance.until;

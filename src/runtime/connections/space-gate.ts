@@ -4,6 +4,7 @@
  * first message. The broker checks again when it applies the entry, because others may have taken the space meanwhile.
  */
 import {
+  shownAddress,
   ThrottledWarnings,
   turnsOf,
   type Cancel,
@@ -98,7 +99,7 @@ export class SpaceGate {
   wait(waiter: Waiter, address: string | null, until = Infinity): void {
     const { clock } = this.#deps;
     const wait = this.#waits.get(waiter) ?? this.#enter(waiter);
-    wait.address = address;
+    wait.address = address && shownAddress(address);
     if (address !== null) wait.cancelWarning ??= clock.after(TOLERATED_MS, () => this.#warn(waiter, wait));
     if (until === wait.until) return;
     wait.until = until;

@@ -45,7 +45,7 @@ export class StreamConnection implements Connection {
   onWrite: Connection['onWrite'] = null;
   readonly #stream: ByteStream;
   readonly #context: ConnectionContext;
-  readonly #handler: ProtocolHandler;
+  #handler: ProtocolHandler;
   readonly #gate: ReadGate;
   readonly #keepAlive: KeepAliveTimer;
   readonly #slowConsumer: SlowConsumerDetector;
@@ -231,6 +231,10 @@ export class StreamConnection implements Connection {
         this.#chargeMemory();
       },
     };
+  }
+
+  handOver(handler: ProtocolHandler): void {
+    this.#handler = this.#gate.handler = handler;
   }
 
   read(): void {

@@ -118,6 +118,7 @@ export class BrokerTransaction extends OpenTransaction implements Transaction {
     proposeSends(this.#context, op, branch ? [] : work.sends, (outcome) => {
       if (outcome.type === 'accepted') {
         if (outcome.duplicates > 0) this.#duplicates.report(work.sender, work.sends, outcome.duplicates);
+        for (const n of outcome.unrouted ?? []) work.sends[n]?.onUnrouted?.();
         return finish(outcome);
       }
       const sends = work.sends.filter(({ content }) => this.#temporaryAt(content.address) !== 'ended');

@@ -26,6 +26,7 @@ import { BranchResolver } from './branch-resolver.ts';
 import { BrokerTransaction } from './broker-transaction.ts';
 import {
   automaticQueue,
+  DROP_ACCOUNTS,
   dropAccountOf,
   isClientOrigin,
   TEMPORARY_PREFIX,
@@ -41,6 +42,7 @@ import { QueueChanges } from './queue-changes.ts';
 import type { SettingsResolver } from './settings-resolver.ts';
 import { subscriberNameOf } from './subscriber-names.ts';
 import { UnusedQueues } from './unused-queues.ts';
+import { QueueDeclarations } from './queue-declarations.ts';
 import { QueueQuotas } from './queue-quotas.ts';
 import { QueueSends } from './queue-sends.ts';
 import { QueueUses } from './queue-uses.ts';
@@ -68,6 +70,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   readonly subscriptions: TopicSubscriptions;
   readonly sends: QueueSends;
   readonly quotas: QueueQuotas;
+  readonly declarations: QueueDeclarations;
   readonly #deps: DestinationManagerDeps;
   readonly #context: ConnectionContext;
   readonly #changes: QueueChanges;
@@ -89,7 +92,9 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       ...deps,
       context,
       changes: this.#changes,
-      isHeld: (name) => this.#uses.isHeld(name),
+      isHeld: (name) =>
+        this.#uses.isHeld(name) || context.broker.exchanges.bindingsTo({ kind: 'queue', name }).size > 0,
+      checkDeclared: (queue) => this.declarations.lifetimes.check(queue),
       abandon: (name) => {
         const names = [name, deadLetterQueueOf(name)];
         for (const one of names) this.#abandoned.add(one);
@@ -107,6 +112,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
       },
       context,
     );
+    this.declarations = new QueueDeclarations({ ...parts, uses: this.#uses, quotas: this.quotas }, context);
     this.subscriptions = new TopicSubscriptions(
       { ...parts, uses: this.#uses, quotas: this.quotas, remove: (name, done) => this.remove(name, done) },
       context,
@@ -117,11 +123,13 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     const { queues, drops, groupDispatch } = this.#context.broker;
     groupDispatch.usePolicies((queue) => this.#policyOf(queue));
     queues.onEnded = (queue) => {
-      const account = dropAccountOf(queue.name, queues);
+      const account =
+        queue.terms?.declaration === undefined ? dropAccountOf(queue.name, queues) : DROP_ACCOUNTS.temporary;
       if (account !== null)
         drops.count(account, this.#abandoned.has(queue.name) ? 'abandoned' : 'deleted', queue.queue.length);
       this.#uses.onEnded(queue);
       this.#unused.forget(queue.name);
+      this.declarations.lifetimes.forget(queue.name);
     };
   }
 
@@ -143,6 +151,8 @@ export class DestinationManager implements Destinations, BrokerPlugin {
   }
 
   claimed(): void {
+    this.#context.broker.groupDispatch.beginReadyLimits();
+    this.declarations.lifetimes.begin();
     this.#unused.begin();
     this.#branches.resume();
   }
@@ -157,6 +167,7 @@ export class DestinationManager implements Destinations, BrokerPlugin {
     this.#changes.clear();
     this.#branches.clear();
     this.#unused.end();
+    this.declarations.end();
     this.quotas.clear();
     this.#uses.clear();
     this.#abandoned.clear();

@@ -1,5 +1,5 @@
 /** The texts for clients whose destination is refused, and for operators about queues that have expired. */
-import { countWithNoun } from '../../base/index.ts';
+import { countWithNoun, LIMITS } from '../../base/index.ts';
 import type { DestinationRefusal } from '../connections/index.ts';
 
 const refusal = (kind: DestinationRefusal['refusal'], text: string): DestinationRefusal => ({
@@ -11,7 +11,7 @@ export const destinationRefusals = {
   queueName: () =>
     refusal(
       'invalid',
-      'the name of a queue must have 1 to 200 characters, no + or #, and must not start with forward/',
+      `the name of a queue must have 1 to ${LIMITS.queueNameLength} characters, no + or #, and must not start with forward/`,
     ),
   subscriptionName: (lengthMax: number) =>
     refusal(

@@ -161,6 +161,21 @@ export const autoQueueOptions = {
     'Size of the messages in all temporary queues of one user, from which they refuse further ones.',
     { min: 1024, max: 100_000 * 1024 ** 3, ...SAME },
   ),
+  declaredMax: count(
+    10_000,
+    'Maximum number of queues that AMQP 0-9-1 clients declare. Exclusive ones count as temporary.',
+    {
+      min: 0,
+      max: 100_000,
+      ...SAME,
+    },
+  ),
+  exchangesMax: count(10_000, 'Maximum number of exchanges.', { min: 0, max: 100_000, ...SAME }),
+  bindingsMax: count(100_000, 'Maximum number of bindings of all exchanges.', {
+    min: 0,
+    max: 200_000,
+    ...SAME,
+  }),
   limits: named(
     autoQueueLimits,
     'Limits of the queues that are created on first use, by a pattern for their names in which * stands for any text, for example `orders.*`. Only the longest pattern that matches applies.',

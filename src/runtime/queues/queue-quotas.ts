@@ -1,6 +1,11 @@
 /** Decides whether clients may have one more queue, subscription, selector or annotation. */
 import { LIMITS, type PairLimit, type VirtualTopics } from '../../base/index.ts';
-import { annotationsCost, selectorFrom, type DeclaredQueueView } from '../../core/broker/index.ts';
+import {
+  annotationsCost,
+  selectorFrom,
+  type DeclaredQueueView,
+  type RoutingChange,
+} from '../../core/broker/index.ts';
 import type { SelectorUse } from '../../core/selector/index.ts';
 import type { ConnectionContext, DestinationRefusal, DestinationQuotas } from '../connections/index.ts';
 import type { ClientQueue } from './client-queues.ts';
@@ -18,6 +23,7 @@ const COUNT_LIMITS = {
   automatic: ['queues that clients have created', 'countMax'],
   subscription: ['durable subscriptions', 'subscriptionsMax'],
   temporary: ['temporary queues and topics', 'temporaryMax'],
+  client: ['queues that AMQP 0-9-1 clients have declared', 'declaredMax'],
 } as const;
 
 /** The object with the options gets new values while the server runs. */
@@ -97,6 +103,20 @@ export class QueueQuotas implements DestinationQuotas {
     if (!this.#isAtLimit(origin)) return null;
     const [what, key] = COUNT_LIMITS[origin];
     return this.#refuseAt(`autoQueues.${key}`, refusals.limit(what, key, this.#deps.autoQueues[key]));
+  }
+
+  /** `pending`: the exchanges or bindings that are proposed already. */
+  whyNoRouting(change: RoutingChange, pending: number): DestinationRefusal | null {
+    if (change.type !== 'declare' && change.type !== 'bind') return null;
+    const { broker, whyNoMemory } = this.#context;
+    const [what, key, count] =
+      change.type === 'declare'
+        ? (['exchanges', 'exchangesMax', broker.exchanges.count] as const)
+        : (['bindings', 'bindingsMax', broker.exchanges.bindingCount] as const);
+    const max = this.#deps.autoQueues[key];
+    if (count + pending >= max) return this.#refuseAt(`autoQueues.${key}`, refusals.limit(what, key, max));
+    const why = whyNoMemory({ type: 'changeRouting', change });
+    return why === null ? null : refusals.memory(why);
   }
 
   #refuseAt(limit: PairLimit, refusal: DestinationRefusal): DestinationRefusal {

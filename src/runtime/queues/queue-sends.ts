@@ -85,6 +85,7 @@ export class QueueSends implements DestinationSends {
     const { content, duplicateId } = withCurrentId(this.#context.broker, submission);
     this.restoreEvicted([submission]);
     proposeSends(this.#context, { type: 'submit', sender, at, content, duplicateId }, [origin], (outcome) => {
+      if (outcome.type === 'accepted' && outcome.unrouted !== undefined) submission.onUnrouted?.();
       if (outcome.type === 'accepted' && outcome.duplicates > 0)
         this.#deps.duplicates.report(sender, [submission], 1);
       if (outcome.type === 'rejected' && outcome.why === 'full')

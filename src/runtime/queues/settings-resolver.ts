@@ -3,9 +3,13 @@
  * queue's own value, the longest pattern of `queueSettings` that has the key, and the default for its kind of queue.
  */
 import {
+  declaredDefaults,
+  FORMAT_8_KEYS,
   mapQueueSettings,
   matchesPattern,
   NO_LIMIT,
+  prefixIn,
+  settingsOfArguments,
   QUEUE_DEFAULTS,
   QUEUE_SETTING_KEYS,
   type QueueSettingKey,
@@ -77,12 +81,16 @@ export class SettingsResolver {
   /** Returns the queue with the settings that it must have. */
   resolve(queue: ClientQueue): ClientQueue {
     const { origin } = queue;
-    const { values } = this.#wanted(queue);
+    const isCurrent = this.#deps.isCurrent?.() ?? true;
+    const { values: wanted } = this.#wanted(queue);
+    const values = isCurrent
+      ? wanted
+      : { ...wanted, ...only(QUEUE_DEFAULTS, (key) => FORMAT_8_KEYS.includes(key)) };
     const { name, settings, terms } = withSettings(
       queue,
       storesLimits(queue, values) ? values : { ...values, ...NO_LIMITS },
     );
-    const keepsPrepared = values.whenFull === 'dropOldest' && (this.#deps.isCurrent?.() ?? true);
+    const keepsPrepared = values.whenFull === 'dropOldest' && isCurrent;
     const ownSettings = isClientOrigin(origin) ? undefined : ownSettingsText(storedOwn(queue));
     return { name, origin, settings, terms: { ...terms, ownSettings, keepsPrepared } };
   }
@@ -139,6 +147,9 @@ export class SettingsResolver {
     const { name, origin } = queue;
     if (origin === 'profile') return { source: `queues.${name}`, values: storedOwn(queue) };
     if (origin === 'operator') return { source: 'queue create or set', values: storedOwn(queue) };
+    const all = queue.terms?.declaration?.arguments;
+    if (all !== undefined)
+      return { source: 'its arguments', values: settingsOfArguments(all, prefixIn(name)) };
     if (origin !== 'automatic') return undefined;
     const [limits] = this.#matching(name, 'autoQueues.limits', Object.entries(this.#deps.autoQueues.limits));
     if (limits === undefined || !isDeadLetterQueue(name)) return limits;
@@ -151,8 +162,23 @@ export class SettingsResolver {
   }
 
   /** A limit for `*` must not push out dead letters, so only patterns that name them apply to them. */
-  #patternLayers({ name }: ClientQueue): Layer[] {
+  #patternLayers({ name, terms }: ClientQueue): Layer[] {
     const patterns = Object.entries(this.#deps.patterns());
+    // What programs for RabbitMQ rely on comes before the pattern for all queues.
+    if (terms?.declaration !== undefined)
+      return [
+        ...this.#matching(
+          name,
+          'queueSettings',
+          patterns.filter(([pattern]) => pattern !== '*'),
+        ),
+        { source: 'default for AMQP 0-9-1', values: declaredDefaults(terms.declaration.arguments) },
+        ...this.#matching(
+          name,
+          'queueSettings',
+          patterns.filter(([pattern]) => pattern === '*'),
+        ),
+      ];
     if (!isDeadLetterQueue(name)) return this.#matching(name, 'queueSettings', patterns);
     return this.#matching(
       name,

@@ -15,7 +15,7 @@ import { hasSameSettings } from './stored-settings.ts';
 
 const SWEEP_MS = 5_000;
 /** How long clients have to come back after a lost connection or a takeover. */
-const RETURN_MS = 60_000;
+export const RETURN_MS = 60_000;
 const MARK_AFTER_MS = 10 * 60_000;
 const CHANGE_STEPS = 10;
 /** If no queue could be evicted, and no link has ended since, the next search waits this long. */
@@ -32,6 +32,8 @@ export type UnusedQueuesDeps = Readonly<{
   isHeld: (name: string) => boolean;
   /** Deletes the queue with its messages and dead letters, and counts them. */
   abandon: (name: string) => void;
+  /** See `QueueLifetimes.check`. */
+  checkDeclared: (queue: DeclaredQueueView) => boolean;
 }>;
 
 /** `at`: pair time (ms) of the queue's last use. `next`: the number that its next message had then. */
@@ -168,6 +170,7 @@ export class UnusedQueues {
   #check(queue: DeclaredQueueView, now: number): boolean {
     const { context, changes, resolver } = this.#deps;
     const { name, origin, opId, terms } = queue;
+    if (terms?.declaration !== undefined) return this.#deps.checkDeclared(queue);
     const usedAt = this.#lastUseOf(queue, now);
     const keptMs = this.#keptMs(queue);
     if (now > usedAt && now - usedAt >= keptMs && now - this.#activeSince >= RETURN_MS) {

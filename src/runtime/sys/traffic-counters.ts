@@ -18,6 +18,8 @@ export class TrafficCounters {
   discarded = 0;
   /** Messages that were accepted and not stored again, because their IDs were known. */
   duplicates = 0;
+  /** Messages for an exchange that have reached no queue. */
+  unrouted = 0;
   /** Messages that OpenWire clients have rejected because they had them before. */
   repeats = 0;
 }

@@ -15,7 +15,7 @@ import {
   type RequestContext,
   type ApiRefusal,
 } from '../../admin/index.ts';
-import { addToTopN, isQueueFamily, LIMITS, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
+import { addToTopN, isFamily, LIMITS, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
 import {
   CLOSING_RULE,
   credentialIssue,
@@ -384,7 +384,7 @@ export function ruleRefusal(
   const issue = ruleIssue(rule);
   if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
   if (state.hasRule(rule)) return null;
-  if (isQueueFamily(rule.filter) && state.familyCountOf(rule) >= LIMITS.familiesPerUser)
+  if (isFamily(rule.filter) && state.familyCountOf(rule) >= LIMITS.familiesPerUser)
     return refusedChange(
       'LS_ACCESS_FULL',
       `${LIMITS.familiesPerUser} families of queues for one ${rule.isGroup ? 'group' : 'user'}`,

@@ -177,7 +177,7 @@ export const managedQueueNames = (server: QueueReportDeps): string[] =>
     return origin === undefined || isManagedOrigin(origin);
   });
 
-const isManagedOrigin = (origin: string): boolean => origin !== 'automatic' && origin !== 'subscription';
+const isManagedOrigin = (origin: string): boolean => origin === 'profile' || origin === 'operator';
 
 /** The same for one declared queue. */
 export const isManaged = (queue: DeclaredQueueView, broker: QueueReportDeps['broker']): boolean =>

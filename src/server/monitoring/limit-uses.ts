@@ -88,6 +88,22 @@ export const LIMIT_USES: Readonly<Record<PairLimit, (sources: LimitSources) => L
     owned(sources, 'subscription', sources.profile.autoQueues.subscriptionsMax),
   'autoQueues.temporaryMax': (sources) =>
     owned(sources, 'temporary', sources.profile.autoQueues.temporaryMax),
+  'autoQueues.declaredMax': ({ profile, broker }) => ({
+    max: profile.autoQueues.declaredMax,
+    used: broker.queues.countOf('client'),
+    shares: () =>
+      sharesOf(queuesOf(broker), ({ name, origin }) => [familyOf(name), Number(origin === 'client')]),
+  }),
+  'autoQueues.exchangesMax': ({ profile, broker: { exchanges } }) => ({
+    max: profile.autoQueues.exchangesMax,
+    used: exchanges.count,
+    shares: () => sharesOf(exchanges.all(), ({ name }) => [familyOf(name), 1]),
+  }),
+  'autoQueues.bindingsMax': ({ profile, broker: { exchanges } }) => ({
+    max: profile.autoQueues.bindingsMax,
+    used: exchanges.bindingCount,
+    shares: () => sharesOf(exchanges.sources(), (name) => [name, exchanges.bindingsFrom(name).size]),
+  }),
   selectorsBytes: ({ broker }) => ({
     max: LIMITS.selectorsBytes,
     used: null,

@@ -1,5 +1,5 @@
 /** Parses Mosquitto's password and ACL files. Source: mosquitto_passwd(1), mosquitto.conf(5) under acl_file. */
-import { isQueueFamily, typedTextIssue } from '../../base/index.ts';
+import { isFamily, typedTextIssue } from '../../base/index.ts';
 import { userNameIssue, ruleIssue, type Rule } from '../../core/access/index.ts';
 import { starWildcardIssue, type NewUser } from '../access-file.ts';
 import { DENY_ALL, type ImportNote } from '../imported.ts';
@@ -80,7 +80,7 @@ export function parseAclFile(
         ? 'Mosquitto substitutes %u and %c only in `pattern`, not in `topic`'
         : filter.includes('\t')
           ? 'Mosquitto does not treat a tab as a space'
-          : isQueueFamily(filter)
+          : isFamily(filter)
             ? 'Mosquitto has no families of queues'
             : (typedTextIssue(name) ??
               typedTextIssue(filter) ??

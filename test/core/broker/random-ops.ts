@@ -1,6 +1,8 @@
 /** Random operations with few clients and topics, so that they affect each other. */
 import fc from 'fast-check';
+import { routedAddress, type Arguments } from '../../../src/base/index.ts';
 import {
+  EXCHANGE_TYPES,
   NEVER_EXPIRES,
   NO_PROPERTIES,
   type Broker,
@@ -19,6 +21,10 @@ export const clientId = fc.constantFrom('a', 'b', 'c', 'ü'.repeat(300));
 /** A client, or the server that reads the declared queue `f`. */
 const reader = fc.constantFrom('a', 'b', 'c', 'ü'.repeat(300), '\u0000f');
 const address = fc.constantFrom('x', 'x/y', 'z', '$s', '$queue/q');
+const exchange = fc.constantFrom('e', 'h', 'amq.topic', 'amq.fanout', 'amq.default');
+const key = fc.constantFrom('', 'q', 'a.b', '#', '*.b');
+const routed = fc.record({ exchange, key }).map(routedAddress);
+const someArguments = fc.constantFrom<Arguments>([], [['colour', '"red"']], [['x-match', '"any"']]);
 const filter = fc.constantFrom('x', 'x/#', '+/y', '#', '$s', '$queue/q');
 const qos = fc.constantFrom<Qos>(0, 1, 2);
 const packetId = fc.constantFrom(1, 2, 65_535);
@@ -92,7 +98,7 @@ const flag = fc.constantFrom(undefined, undefined, true);
 const container = fc.constantFrom('one', 'two');
 
 /** Has a generator for each field, also for an optional one. */
-type Fields<T> = { [Field in Exclude<keyof T, 'type'>]: fc.Arbitrary<T[Field]> };
+type Fields<T> = { [Field in Exclude<keyof T, 'type' | 'onUnrouted'>]: fc.Arbitrary<T[Field]> };
 
 const TERMS: Fields<QueueTerms> = {
   owner: optional(fc.record({ container, user })),
@@ -110,17 +116,56 @@ const TERMS: Fields<QueueTerms> = {
   isSelectorRevised: flag,
   keepsPrepared: flag,
   deadLetterQueue: optional(fc.constantFrom('f', 'dead.*')),
+  declaration: optional(
+    fc.record({ isDurable: fc.boolean(), isAutoDelete: fc.boolean(), arguments: someArguments }),
+  ),
+  hadConsumer: flag,
+  deadLetterExchange: optional(fc.record({ exchange, key: fc.option(key) })),
+  readyLimits: optional(fc.record({ ttlMs: fc.nat(2), messages: fc.nat(2), bytes: fc.nat(20) })),
 };
+const binding = fc.record({
+  source: exchange,
+  target: fc.oneof(
+    fc.record({ kind: fc.constant('queue'), name }),
+    fc.record({ kind: fc.constant('exchange'), name: exchange }),
+  ),
+  key,
+  arguments: someArguments,
+});
+const routingChange = fc.oneof(
+  fc.record({
+    type: fc.constant('declare'),
+    exchange: fc.record({
+      name: exchange,
+      type: fc.constantFrom(...EXCHANGE_TYPES),
+      isDurable: fc.boolean(),
+      isAutoDelete: fc.boolean(),
+      isInternal: fc.boolean(),
+      alternate: fc.option(exchange),
+      arguments: someArguments,
+    }),
+  }),
+  fc.record({ type: fc.constant('delete'), name: exchange, ifUnused: fc.boolean() }),
+  { weight: 4, arbitrary: fc.record({ type: fc.constantFrom('bind', 'bind', 'unbind'), binding }) },
+);
 const definition = {
   name,
   settings,
-  origin: fc.constantFrom('profile', 'operator', 'operator', 'automatic', 'subscription', 'temporary'),
+  origin: fc.constantFrom(
+    'profile',
+    'operator',
+    'operator',
+    'automatic',
+    'subscription',
+    'temporary',
+    'client',
+  ),
   terms: optional(fc.record(TERMS).filter((terms) => Object.values(terms).some((one) => one !== undefined))),
 };
 
 const sender = fc.record({ container, connection: fc.nat(1), window: fc.constantFrom(1, 100) });
 const submission = {
-  content: fc.record(content),
+  content: fc.record({ ...content, address: fc.oneof(address, routed) }),
   duplicateId: fc.option(
     fc.record({ kind: fc.constantFrom('resend', 'explicit'), text: fc.constantFrom('1', '2') }),
   ),
@@ -250,6 +295,7 @@ const GENERATORS: { [One in Op as One['type']]: readonly [weight: number, fields
     },
   ],
   xaCommitPart: [3, { xid, isHeuristic: fc.boolean(), sends: fc.constantFrom(1, 1, 2), at }],
+  changeRouting: [5, { change: routingChange }],
   trimHistories: [1, { resendIds: fc.nat(2), xaOutcomes: fc.nat(2) }],
   xaForget: [1, { xid }],
 };

@@ -38,6 +38,8 @@
  *    19 deliveryBounds queue's op ID           list of u64, one for each priority (see delivery-bounds.ts); since store
  *                                             format 6
  *    20 branch      op ID                     an XA branch (see stored-branch.ts); since store format 7
+ *    21 exchange    op ID                     see routing.ts; since store format 8, like 22
+ *    22 binding     op ID                     see routing.ts
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
@@ -79,6 +81,8 @@ export const KINDS = {
   priorities: 18,
   deliveryBounds: 19,
   branch: 20,
+  exchange: 21,
+  binding: 22,
 } as const;
 
 type Kind = keyof typeof KINDS;

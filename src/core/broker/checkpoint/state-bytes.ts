@@ -4,9 +4,10 @@
  * them when it is applied, and a wrong count must not stop a server. So nothing is asserted here: the digest of the state
  * includes the counts, and the tests compare it after a restart. Source: docs/reference/limits.md, "Memory".
  */
-import { textMemory, type StateKind, type StateUse } from '../../../base/index.ts';
+import { textMemory, type Arguments, type StateKind, type StateUse } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { Will } from '../operations/op.ts';
+import type { Binding, Exchange } from '../operations/routing.ts';
 import type { SharedFilter } from '../operations/subscription.ts';
 
 /** The other kinds have totals of their own. */
@@ -40,8 +41,22 @@ export const willBytes = (clientId: string, { address, payload, properties }: Wi
 export const queueBytes = ({ name, settings, terms }: DeclaredQueue): number =>
   settings.filters.reduce(
     (sum, filter) => sum + subscriptionBytes({ filter, group: null }),
-    QUEUE_BYTES + 2 * textMemory(name) + SELECTOR_BYTES * (terms?.selector?.length ?? 0),
+    QUEUE_BYTES +
+      2 * textMemory(name) +
+      SELECTOR_BYTES * (terms?.selector?.length ?? 0) +
+      argumentsBytes(terms?.declaration?.arguments ?? []),
   );
+
+const argumentsBytes = (all: Arguments): number =>
+  all.reduce((sum, [name, json]) => sum + 150 + textMemory(name + json), 0);
+
+/** Exchanges and bindings count towards the memory of the queues. */
+export const exchangeBytes = ({ name, alternate, arguments: all }: Exchange): number =>
+  1_500 + textMemory(name + (alternate ?? '')) + argumentsBytes(all);
+
+/** In a topic exchange, each word of the key can have a node of its own. */
+export const bindingBytes = ({ source, target, key, arguments: all }: Binding): number =>
+  900 + 300 * key.split('.').length + 2 * (textMemory(source + target.name + key) + argumentsBytes(all));
 
 export class StateBytes {
   total = 0;

@@ -75,6 +75,8 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
       client: options.client,
       identity: options.identity,
       isSingleActive: options.isSingleActive === true && options.mode !== 'browse',
+      isSole: options.isSole === true,
+      isPolling: options.isPolling === true,
       isBrowser: options.mode === 'browse',
       obeysPrefetchMax: options.obeysPrefetchMax === true,
       takesDirect: options.mode === 'acknowledge' ? options.takesDirect : undefined,
@@ -188,6 +190,12 @@ export class ConsumerMember implements QueueConsumer, GroupMember {
 
   expire(unacked: UnackedDelivery): void {
     if (unacked.isHeld) unacked.owner.expire(unacked);
+  }
+
+  cancel(): void {
+    for (const unacked of this.groupDeliveries.takeExcess(0)) unacked.owner.requeue(unacked, null);
+    this.#memory.sentAll();
+    this.#membership.queue.dispatcher.onMemberLeft(this);
   }
 
   close(end: ConsumerEnd, which?: LostConsumer): void {

@@ -28,6 +28,8 @@ export type ConsumerOptions = Readonly<{
   expectsOrder?: boolean;
   /** See `Consumer`. */
   isSingleActive?: boolean;
+  isSole?: boolean;
+  isPolling?: boolean;
   obeysPrefetchMax?: boolean;
   takesDirect?: () => boolean;
   /** Number of further messages that could be sent now; 0 while the socket or the session window takes none. */
@@ -104,6 +106,8 @@ export interface QueueConsumer {
   reject(unacked: UnackedDelivery, why: string, annotations?: Uint8Array, kind?: RejectionKind): void;
   /** Drops a message that has expired at the client, and counts it. A dead letter stays, as with `reject`. */
   expire(unacked: UnackedDelivery): void;
+  /** It gets no more messages and no longer counts as a consumer, but keeps those that it has taken until `close`. */
+  cancel(): void;
   /** Can be repeated. When a connection ends, close its consumers before you roll back its transactions. */
   close(end: ConsumerEnd, which?: LostConsumer): void;
 }

@@ -76,6 +76,7 @@ export class GroupDispatch {
       },
       count: (steps) => void (this.steps += steps),
       sharesUntil: 0,
+      limitsReady: false,
       isCommitAwaited: false,
       failedMax: Infinity,
       trail: null,
@@ -103,6 +104,12 @@ export class GroupDispatch {
   /** Call this when a server has taken over from another, at this pair time (ms). */
   onTakeover(at: number): void {
     this.context.sharesUntil = at + SHARING_MS;
+  }
+
+  /** From now until `reset`, queues remove messages by their `ReadyLimits`, even without consumers. */
+  beginReadyLimits(): void {
+    this.context.limitsReady = true;
+    for (const { dispatcher } of this.#queues.durable.values()) dispatcher.onMessageAdded();
   }
 
   /** Forgets the dispatcher of a queue that has ended. A server that isn't active would never clear it from these sets. */
@@ -311,6 +318,7 @@ export class GroupDispatch {
    * detached.
    */
   reset(): void {
+    this.context.limitsReady = false;
     for (const queue of this.#queues.all.values()) queue.reset();
     this.#busy.clear();
     this.#round = null;

@@ -34,6 +34,13 @@ export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;
 /** The reason for a dead letter that was probably processed: an OpenWire client has rejected it as a repeat. */
 export const ALREADY_RECEIVED = 'its consumer had already received it';
 
+/** The reasons that a dead-letter exchange tells apart, so they are part of journal format 8. */
+export const DEAD_BECAUSE = {
+  rejected: 'a client rejected it',
+  expired: 'it has expired',
+  tooMany: 'its queue had too many ready messages',
+} as const;
+
 const [QUEUE, REASON, TIME] = ['dead-letter-queue', 'dead-letter-reason', 'dead-letter-time'] as const;
 
 const propertiesOf = ({ queue, why, at }: DeadLetter) => ({

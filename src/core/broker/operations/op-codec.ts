@@ -53,6 +53,7 @@
  *    57 configureSession clientId, u8 1: refuse when full, u32 messages, u64 bytes
  *    58 xaCommitPart see xa-op.ts
  *    59 trimHistories u32 resend IDs, u32 outcomes of XA branches
+ *    60 changeRouting see routing.ts
  *
  *     op ID: u64 seq, u32 index
  *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
@@ -74,6 +75,7 @@ import type { Op, Will } from './op.ts';
 import { decodeOptionalFields, encodeOptionalFields, numberField, numberInField } from './optional-fields.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import { decodeTerms, encodeTerms } from './queue-terms.ts';
+import { decodeRoutingChange, encodeRoutingChange } from './routing.ts';
 import {
   decodeSender,
   decodeSubmission,
@@ -134,6 +136,7 @@ const KINDS = {
   configureSession: 57,
   xaCommitPart: 58,
   trimHistories: 59,
+  changeRouting: 60,
 } as const satisfies Record<Op['type'], number>;
 
 const [COUNTED, FINAL] = [1, 2] as const;
@@ -241,6 +244,8 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       encodeSender(writer, op.sender);
       encodeWork(writer.u64(op.at), op);
       return;
+    case 'changeRouting':
+      return encodeRoutingChange(writer, op.change);
     case 'trimHistories':
       writer.u32(op.resendIds).u32(op.xaOutcomes);
       return;
@@ -429,6 +434,8 @@ function decodeOp(reader: ByteReader): Op {
     }
     case KINDS.transact:
       return { type: 'transact', sender: decodeSender(reader), at: reader.u64(), ...decodeWork(reader) };
+    case KINDS.changeRouting:
+      return { type: 'changeRouting', change: decodeRoutingChange(reader) };
     case KINDS.trimHistories:
       return { type: 'trimHistories', resendIds: reader.u32(), xaOutcomes: reader.u32() };
     case KINDS.xaJoin:

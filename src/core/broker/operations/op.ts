@@ -9,6 +9,7 @@ import type { DeclaredQueue } from './declared-queue.ts';
 import type { MessageContent, OpId } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import type { QueueOrigin } from './queue-terms.ts';
+import type { RoutingChange } from './routing.ts';
 import {
   countOf,
   type DirectSend,
@@ -185,6 +186,8 @@ export type Op = Readonly<
   /** Sends, acknowledgements and rejections that take effect together or not at all. */
   | ({ type: 'transact'; sender: Sender; at: number } & TransactedWork)
   | XaOp
+  /** Changes an exchange or a binding. */
+  | { type: 'changeRouting'; change: RoutingChange }
   /** Forgets this many of the oldest resend IDs, and of the oldest outcomes of XA branches. */
   | ({ type: 'trimHistories' } & Readonly<Record<History, number>>)
   /**
@@ -229,6 +232,7 @@ export const NEW_OPERATIONS: ReadonlySet<Op['type']> = new Set([
   'configureSession',
   'xaCommitPart',
   'trimHistories',
+  'changeRouting',
 ]);
 
 /** The result of applying an operation, returned to its proposer. */
@@ -238,7 +242,7 @@ export type OpOutcome = Readonly<
   | { type: 'published'; isMatched: boolean }
   /**
    * Result of `publish`, `receive` and `send`: a full queue refuses, so no subscriber gets the message and
-   * nothing of it is kept. Also of `defineQueue`, `purgeQueue` and `endIdleQueue`, which have then changed nothing.
+   * nothing of it is kept. Also of `defineQueue`, `changeRouting`, `purgeQueue` and `endIdleQueue`, which have then changed nothing.
    */
   | { type: 'refused' }
   /** Result of `submit`, `transact`, `xaPrepare`, `xaCommitPart` and `xaResolve`. */

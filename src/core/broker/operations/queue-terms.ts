@@ -1,13 +1,15 @@
 /** The terms that a declared queue has besides its settings, since format 4: who has created it, and what for. */
-import { ByteReader, ByteWriter, required } from '../../../base/index.ts';
+import { ByteReader, ByteWriter, required, type QueueDeclaration } from '../../../base/index.ts';
 import { decodeOptionalFields, encodeOptionalFields } from './optional-fields.ts';
+import { readArguments, writeArguments } from './routing.ts';
 
-const ORIGINS = ['profile', 'operator', 'automatic', 'subscription', 'temporary'] as const;
+const ORIGINS = ['profile', 'operator', 'automatic', 'subscription', 'temporary', 'client'] as const;
 
 /**
  * Who has created a queue, and so may change it. `profile`: it is or was in the profile. Forwards have this origin too,
  * and so has a dead-letter queue that began with its first dead letter. `operator`: a command created it. `automatic`: a
  * client used it first. `subscription`: it is a durable subscription. `temporary`: it ends with its owner's connection.
+ * `client`, since format 8: an AMQP 0-9-1 client has declared it. Its exclusive queues are `temporary`.
  */
 export type QueueOrigin = (typeof ORIGINS)[number];
 
@@ -116,6 +118,43 @@ const TERMS = {
   deadLetterQueue: term(14, text, 'setting', 'adopted'),
   /** `dropOldest` passes over the messages that prepared XA branches have locked. Since format 8. */
   keepsPrepared: term(15, flag, 'setting', 'adopted'),
+  /** The flags and arguments with which an AMQP 0-9-1 client has created the queue. */
+  declaration: term(
+    16,
+    fields<QueueDeclaration>(
+      (writer, { isDurable, isAutoDelete, arguments: all }) => {
+        writeArguments(writer.u8(isDurable ? 1 : 0).u8(isAutoDelete ? 1 : 0), all);
+        return writer;
+      },
+      (reader) => ({
+        isDurable: reader.u8() === 1,
+        isAutoDelete: reader.u8() === 1,
+        arguments: readArguments(reader),
+      }),
+    ),
+  ),
+  /** An auto-delete queue has had a consumer, so it ends without one. */
+  hadConsumer: term(17, flag),
+  /** Dead letters go to this exchange. `key`: null if they keep their own. */
+  deadLetterExchange: term(
+    18,
+    fields<Readonly<{ exchange: string; key: string | null }>>(
+      (writer, { exchange, key }) => (key === null ? writer.text(exchange) : writer.text(exchange).text(key)),
+      (reader) => ({ exchange: reader.text(), key: reader.left === 0 ? null : reader.text() }),
+    ),
+    'setting',
+    'adopted',
+  ),
+  /** See ready-limits.ts. 0: no limit. */
+  readyLimits: term(
+    19,
+    fields<Readonly<{ ttlMs: number; messages: number; bytes: number }>>(
+      (writer, { ttlMs, messages, bytes }) => writer.u64(ttlMs).u32(messages).u64(bytes),
+      (reader) => ({ ttlMs: reader.u64(), messages: reader.u32(), bytes: reader.u64() }),
+    ),
+    'setting',
+    'adopted',
+  ),
 };
 
 export type QueueTerms = {

@@ -44,14 +44,22 @@ export type DuplicateId = Readonly<{ kind: 'resend' | 'explicit'; text: string }
  * transaction. With 0, a full queue drops and counts the message instead of refusing it. Set `arrivedAt` if
  * `Broker.isRoutedToQueue`.
  */
-export type Submission = Readonly<{ content: MessageContent; duplicateId: DuplicateId | null }>;
+export type Submission = Readonly<{
+  content: MessageContent;
+  duplicateId: DuplicateId | null;
+  /** Called before the outcome, if it was for an exchange and has reached no queue. It is not stored. */
+  onUnrouted?: (() => void) | undefined;
+}>;
 
 /** The resend ID `text` of a message that went to a consumer of the queue at `address` without `submit`. */
 export type DirectSend = Readonly<{ sender: Sender; address: string; text: string }>;
 
 export type SubmitOutcome = Readonly<
-  /** Also if a topic has no subscriber. `duplicates`: how many messages were left out because their IDs are known. */
-  | { type: 'accepted'; duplicates: number }
+  /**
+   * Also if a topic has no subscriber. `duplicates`: how many messages were left out because their IDs are known.
+   * `unrouted`: the positions of those for an exchange that have reached no queue.
+   */
+  | { type: 'accepted'; duplicates: number; unrouted?: readonly number[] }
   /**
    * Nothing was changed, and no ID is kept. `full`: a queue that refuses has no space. `tooLarge`: a queue could never
    * hold the message. `unknown`: the address names a queue that does not exist. `gone`: a message that the transaction
@@ -62,6 +70,8 @@ export type SubmitOutcome = Readonly<
       type: 'rejected';
       why: 'full' | 'tooLarge' | 'unknown' | 'gone' | 'copies' | 'deadLetters' | 'branches' | 'selectors';
       address: string;
+      /** With `full`, for an exchange: the names of the queues that are at their own limits. */
+      queues?: readonly string[];
     }
 >;
 

@@ -9,6 +9,8 @@ import type { UnackedDelivery } from './unacked-deliveries.ts';
 const BOUNDS_KEPT_MS = 100;
 
 export class BoundsKeeper {
+  /** True from the moment that `admits` holds a message back until the next commit of the bounds. */
+  isAwaited = false;
   readonly #owner: ScheduledDispatcher;
   readonly #queue: DispatchedQueue;
   readonly #context: DispatcherContext;
@@ -33,6 +35,7 @@ export class BoundsKeeper {
     if (hasOp) this.#context.hasOps(this.#owner);
     // A backlog would soon reach the bound.
     if (!isWithin || (hasOp && source.undelivered > 1)) this.#context.isCommitAwaited = true;
+    this.isAwaited = !isWithin;
     return isWithin;
   }
 

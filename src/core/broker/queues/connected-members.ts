@@ -44,9 +44,8 @@ export class ConnectedMembers {
 
   /** Returns true if another member is the single active consumer. */
   isPassedOver(member: GroupMember): boolean {
-    return (
-      this.#singleActive.length > 0 && this.#singleActive[0] !== member && member.consumer?.isBrowser !== true
-    );
+    if (this.#singleActive.length === 0 || this.#singleActive[0] === member) return false;
+    return member.consumer?.isBrowser !== true && member.consumer?.isPolling !== true;
   }
 
   #setSingleActive(members: readonly GroupMember[]): void {

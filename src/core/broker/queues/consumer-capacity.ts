@@ -41,6 +41,10 @@ export interface Consumer {
   readonly isBrowser?: boolean;
   /** ActiveMQ's exclusive consumer. While a queue has such consumers, only the oldest of them gets messages. */
   readonly isSingleActive?: boolean;
+  /** An exclusive consumer of AMQP 0-9-1. That protocol then refuses further ones. */
+  readonly isSole?: boolean;
+  /** True if it has credit only while its client asks for one message. No single active consumer keeps that from it. */
+  readonly isPolling?: boolean;
   /** True if the dispatcher applies the setting `prefetchMax` to it: see prefetch-counts.ts. */
   readonly obeysPrefetchMax?: boolean;
   /** For operators. Absent for an MQTT session, whose connection is found by its client ID. */

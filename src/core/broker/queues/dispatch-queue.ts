@@ -4,7 +4,7 @@
  * `Unacked`: the record kept of each message dispatched (see unacked-deliveries.ts).
  */
 import { assert, IntMap } from '../../../base/index.ts';
-import { readMessage } from '../checkpoint/stored-page.ts';
+import { queuedBytes, readMessage } from '../checkpoint/stored-page.ts';
 import { type DeliveryHistory, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
 import { DEFAULT_PRIORITY, type Message } from '../operations/message.ts';
 import { Cursor, type CursorReader, type CursorSource } from './cursor.ts';
@@ -129,6 +129,16 @@ export class DispatchQueue<Unacked extends Dispatched> implements CursorSource {
   /** Number of messages in the stage `available`. */
   get undelivered(): number {
     return this.queue.length - this.#unavailable.size;
+  }
+
+  /** Their size. Visits all other messages. */
+  undeliveredBytes(): number {
+    let { bytes } = this.queue;
+    for (const [number] of this.#unavailable.entries()) {
+      const queued = this.queue.get(number);
+      if (queued !== null) bytes -= queuedBytes(queued);
+    }
+    return bytes;
   }
 
   /** Number of messages in the stage `prepared`. */

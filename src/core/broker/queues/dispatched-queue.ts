@@ -9,6 +9,7 @@ import type { GroupMember, UnackedDelivery } from './unacked-deliveries.ts';
 export type Source = DispatchQueue<UnackedDelivery>;
 
 export interface DispatchedQueue {
+  readonly name: string;
   /** The messages that both servers have; null if it has no such part at the moment. */
   readonly stored: Source | null;
   /** Names `stored` in operations. */

@@ -24,6 +24,8 @@ export interface DispatcherContext extends DropContext, SelectionContext {
   count(steps: number): void;
   /** Pair time (ms) until which a new member gets a share of the message groups. */
   sharesUntil: number;
+  /** See `GroupDispatch.beginReadyLimits`. */
+  limitsReady: boolean;
   readonly tracking: DeliveryTracking;
   readonly acknowledgementTimes: AcknowledgementTimes;
   /** A cursor of the dispatcher must go on in a later turn, after `resume`. */

@@ -22,6 +22,7 @@ import { MemberTurns } from './member-turns.ts';
 import { OversizedMessages } from './oversized-messages.ts';
 import { ConsumerCounters, QueueCounters } from './queue-counters.ts';
 import { QueueScan } from './queue-scan.ts';
+import { hasReadyLimits } from './ready-limits.ts';
 import type { Selection } from './selection.ts';
 import { Selections, SKIPS_MAX } from './selections.ts';
 import { Settlements } from './settlements.ts';
@@ -103,6 +104,19 @@ export class Dispatcher implements ScheduledDispatcher {
   /** True if members are connected to this server. */
   get hasConnectedMembers(): boolean {
     return this.#members.all.size > 0;
+  }
+
+  /** Leaves out browsers, and members that only ask for single messages. */
+  get consumerCount(): number {
+    let count = 0;
+    for (const { isBrowser, isPolling } of this.#members.all.values())
+      if (isBrowser !== true && isPolling !== true) count += 1;
+    return count;
+  }
+
+  /** True if one of them has asked to be the only one. */
+  get hasSoleConsumer(): boolean {
+    return [...this.#members.all.values()].some(({ isSole }) => isSole === true);
   }
 
   get undelivered(): number {
@@ -232,6 +246,7 @@ export class Dispatcher implements ScheduledDispatcher {
     const dueAt = Math.min(
       delayedTo,
       lowersAt,
+      this.#scan.limitReady(now),
       source.backoff.dueAt,
       this.#turns.lastAttempts?.dueAt ?? Infinity,
       this.#direct?.dueAt ?? Infinity,
@@ -364,6 +379,7 @@ export class Dispatcher implements ScheduledDispatcher {
   }
 
   onBoundsCommitted(): void {
+    this.#bounds.isAwaited = false;
     if (this.#queue.source.bounds?.hasOp === true) this.#context.hasOps(this);
     this.onMessageAdded();
   }
@@ -371,7 +387,12 @@ export class Dispatcher implements ScheduledDispatcher {
   /** Call this when the queue has a new message. */
   onMessageAdded(): void {
     const mayResume = this.#turns.lastAttempts?.isIdle === false || this.#queue.source.waiting !== null;
-    if (this.#selections.mayHaveCandidates || mayResume) this.#context.busy(this);
+    if (
+      this.#selections.mayHaveCandidates ||
+      mayResume ||
+      (this.#context.limitsReady && hasReadyLimits(this.#queue.declared?.terms))
+    )
+      this.#context.busy(this);
   }
 
   /**
@@ -444,6 +465,7 @@ export class Dispatcher implements ScheduledDispatcher {
     for (const unacked of source.allUnacked()) unacked.endPending();
     source.reset();
     this.#selections.onReset();
+    this.#bounds.isAwaited = false;
     this.#direct?.end();
     this.#direct = null;
     this.#oversized.clear();

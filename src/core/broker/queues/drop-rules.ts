@@ -7,7 +7,7 @@ export const DROP_CHOICES = {
   end: 'the end that its owner chose',
   expiry: 'an expiry that was set',
   command: "an operator's command",
-  policy: 'a policy that the operator has written',
+  policy: "a policy that the operator has written, or a program's own argument",
   unacknowledged: 'the message was never acknowledged',
 } as const;
 
@@ -20,7 +20,7 @@ const rule = (why: string, ...allowedBy: DropRule['allowedBy']): DropRule => ({ 
 
 export const QUEUE_DROP_RULES: Readonly<Record<DropReason, DropRule>> = {
   full: rule(
-    'The queue was full, and has `dropOldest` or `dropNewest`. Or the message had QoS 0.',
+    'The queue was full, and has `dropOldest`, `dropNewest`, `readyMax` or `readySizeMax`. Or the message had QoS 0.',
     'policy',
     'unacknowledged',
   ),
@@ -30,14 +30,14 @@ export const QUEUE_DROP_RULES: Readonly<Record<DropReason, DropRule>> = {
     'unacknowledged',
   ),
   disk: rule('The same, because the queue had reached its share of the disk.', 'policy', 'unacknowledged'),
-  expired: rule('Its expiry or the `timeToLive` of its queue had passed.', 'expiry'),
+  expired: rule('Its expiry or the `timeToLive` or `messageTtl` of its queue had passed.', 'expiry'),
   age: rule('It was older than `limits.ageMax` of its forward.', 'expiry'),
   purged: rule(
     '`queue purge`, `queue remove` or `forward aside --remove` deleted it. This raises no alert.',
     'command',
   ),
   deleted: rule(
-    'Its durable subscription or temporary queue was deleted. This includes dead letters, and replies that a transaction sent there afterwards.',
+    'Its durable subscription, its temporary queue or a queue of an AMQP 0-9-1 client was deleted. This includes dead letters, and replies that a transaction sent there afterwards.',
     'end',
     'command',
   ),
@@ -50,6 +50,10 @@ export const QUEUE_DROP_RULES: Readonly<Record<DropReason, DropRule>> = {
     'It had QoS 0 or was a will, and the selectors would have exceeded their [limit of work](../reference/limits.md). A subscriber that is not durable is disconnected for any other message.',
     'unacknowledged',
     'end',
+  ),
+  rejected: rule(
+    'An AMQP 0-9-1 client rejected it without requeue, in a queue that such a client has declared without a dead-letter exchange.',
+    'outcome',
   ),
 };
 

@@ -13,6 +13,7 @@ export const DROP_REASONS = [
   'abandoned',
   'deleted',
   'selectors',
+  'rejected',
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 export type Drops = Readonly<Record<DropReason, number>>;
@@ -43,6 +44,7 @@ export const NO_DROPS: Drops = {
   abandoned: 0,
   deleted: 0,
   selectors: 0,
+  rejected: 0,
 };
 
 export const totalOf = (drops: Drops): number => DROP_REASONS.reduce((sum, reason) => sum + drops[reason], 0);

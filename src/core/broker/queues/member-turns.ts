@@ -1,7 +1,8 @@
 /** Chooses the member that gets a message: the next in turn that has capacity for it, and is not held up. */
-import { required } from '../../../base/index.ts';
+import { isRoutedAddress, required } from '../../../base/index.ts';
 import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
 import { Message } from '../operations/message.ts';
+import { asQueued } from '../operations/publication.ts';
 import type { ConnectedMembers } from './connected-members.ts';
 import type { DispatchedQueue } from './dispatched-queue.ts';
 import { LastAttempts } from './last-attempts.ts';
@@ -104,12 +105,14 @@ export class MemberTurns {
 
   /**
    * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
-   * reader has acknowledged it.
+   * reader has acknowledged it. A message from an exchange gets the address of the queue.
    */
   deliveryFor(member: GroupMember, queued: Pick<QueuedMessage, 'message' | 'qos'>): Delivery {
     const subscription = this.#queue.subscriptionOf(member);
-    if (!this.#queue.source.hasDeadLetters) return deliveryOf(queued, subscription);
+    const { hasDeadLetters } = this.#queue.source;
+    if (!hasDeadLetters && !isRoutedAddress(queued.message.address)) return deliveryOf(queued, subscription);
     const { opId, content } = queued.message;
-    return deliveryOf({ message: new Message(opId, { ...content, expiresAt: null }), qos: 1 }, subscription);
+    const own = asQueued(hasDeadLetters ? { ...content, expiresAt: null } : content, this.#queue.name);
+    return deliveryOf({ message: new Message(opId, own), qos: 1 }, subscription);
   }
 }

@@ -77,6 +77,12 @@ export class PlannedSpace {
     return hasSpace;
   }
 
+  /** True if `add` has returned false for this queue. */
+  isOverfull(queue: Size, bounds: QueueBounds): boolean {
+    const size = this.#sizes.get(queue);
+    return size !== undefined && (size.length > bounds.messages || size.bytes > bounds.bytes);
+  }
+
   remove(queue: Size, bytes: number): void {
     const size = this.#sizeOf(queue);
     size.length -= 1;

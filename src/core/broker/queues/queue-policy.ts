@@ -2,7 +2,14 @@
  * A queue's policy: its settings, by the keys that operators know. Dispatch reads only this. The settings that matter when
  * an entry is applied are also stored in the queue's declaration, so that both servers decide alike.
  */
-import { OWN_DEAD_LETTER_QUEUE, QUEUE_DEFAULTS, type QueueSettingValues } from '../../../base/index.ts';
+import {
+  keySettingOf,
+  OWN_DEAD_LETTER_QUEUE,
+  OWN_ROUTING_KEY,
+  QUEUE_DEFAULTS,
+  unescaped,
+  type QueueSettingValues,
+} from '../../../base/index.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 
 export type QueuePolicy = QueueSettingValues;
@@ -29,6 +36,8 @@ export function withSettings(
     multiplier: values.redeliveryMultiplier,
     delayMaxMs: values.redeliveryDelayMax,
   };
+  const { deadLetterExchange: exchange, deadLetterRoutingKey: key } = values;
+  const readyLimits = { ttlMs: values.messageTtl, messages: values.readyMax, bytes: values.readySizeMax };
   return {
     name,
     settings: { ...settings, bounds, failuresMax: values.failuresMax },
@@ -38,6 +47,9 @@ export function withSettings(
       redelivery: backoff.delayMs === 0 ? undefined : backoff,
       keepsOrder: values.keepOrder,
       deadLetterQueue: values.deadLetterQueue === OWN_DEAD_LETTER_QUEUE ? undefined : values.deadLetterQueue,
+      deadLetterExchange:
+        exchange === '' ? undefined : { exchange, key: key === OWN_ROUTING_KEY ? null : unescaped(key) },
+      readyLimits: Object.values(readyLimits).some((limit) => limit > 0) ? readyLimits : undefined,
     },
   };
 }
@@ -54,6 +66,14 @@ export const settingsOf = (
   whenExpired: terms.keepsExpired === true ? 'deadLetter' : 'drop',
   failuresMax,
   deadLetterQueue: terms.deadLetterQueue ?? OWN_DEAD_LETTER_QUEUE,
+  deadLetterExchange: terms.deadLetterExchange?.exchange ?? '',
+  deadLetterRoutingKey:
+    terms.deadLetterExchange === undefined
+      ? unused.deadLetterRoutingKey
+      : keySettingOf(terms.deadLetterExchange.key),
+  messageTtl: terms.readyLimits?.ttlMs ?? 0,
+  readyMax: terms.readyLimits?.messages ?? 0,
+  readySizeMax: terms.readyLimits?.bytes ?? 0,
   redeliveryDelay: terms.redelivery?.delayMs ?? 0,
   redeliveryImmediate: terms.redelivery?.immediate ?? unused.redeliveryImmediate,
   redeliveryMultiplier: terms.redelivery?.multiplier ?? unused.redeliveryMultiplier,

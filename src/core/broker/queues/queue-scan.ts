@@ -7,14 +7,11 @@ import type { AvailableMessage } from './dispatch-queue.ts';
 import type { Source } from './dispatched-queue.ts';
 import type { Assigner, AssignerDeps } from './assigner.ts';
 import type { OversizedMessages } from './oversized-messages.ts';
+import { hasReadyLimits, ReadyLimits } from './ready-limits.ts';
 import type { Selection } from './selection.ts';
 import type { Selections } from './selections.ts';
+import { REMOVED_MAX } from './settlements.ts';
 import type { UnackedDelivery } from './unacked-deliveries.ts';
-
-/**
- * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
- */
-const EXPIRED_MAX = 1024;
 
 /** A message may have to be read from the store. This many bytes count as a step. */
 const READ_STEP_BYTES = 8 * 1024;
@@ -32,6 +29,8 @@ export type QueueScanDeps = Omit<AssignerDeps, 'counters'> &
 
 export class QueueScan {
   readonly #deps: QueueScanDeps;
+  /** Null until the queue has needed them. */
+  #limits: ReadyLimits | null = null;
 
   constructor(deps: QueueScanDeps) {
     this.#deps = deps;
@@ -55,8 +54,9 @@ export class QueueScan {
       const { source, cursor, queued } = available;
       if (queued.message.bytes >= READ_STEP_BYTES)
         this.#deps.context.count(queued.message.bytes / READ_STEP_BYTES);
-      if (queued.message.hasExpired(now) && !this.#deps.queue.source.hasDeadLetters) {
-        if (this.#deps.settlements.size >= EXPIRED_MAX) return false;
+      const hasExpired = this.#readyLimits()?.hasExpired(queued, now) ?? queued.message.hasExpired(now);
+      if (hasExpired && !this.#deps.queue.source.hasDeadLetters) {
+        if (this.#deps.settlements.size >= REMOVED_MAX) return false;
         cursor.shift(queued.number);
         this.dropExpired(source, queued.number);
         return true;
@@ -90,6 +90,24 @@ export class QueueScan {
     }
     this.#onNothingAvailable(selection);
     return false;
+  }
+
+  /** Applies the `ReadyLimits`. Returns the pair time (ms) at which to call it again. */
+  limitReady(now: number): number {
+    const limits = this.#readyLimits();
+    // A consumer would take the next message once its bounds are committed.
+    if (limits === null || !this.#deps.context.limitsReady || this.#deps.bounds.isAwaited) return Infinity;
+    const removed = limits.apply(now);
+    this.#deps.context.count(removed);
+    if (removed > 0) this.#deps.context.hasOps(this.#deps.owner);
+    return limits.dueAt;
+  }
+
+  #readyLimits(): ReadyLimits | null {
+    const { queue, settlements } = this.#deps;
+    return hasReadyLimits(queue.declared?.terms)
+      ? (this.#limits ??= new ReadyLimits(queue, settlements))
+      : null;
   }
 
   /** Reads one message for the idle selections. Returns false if there is none. */

@@ -2,9 +2,11 @@
  * Settles the messages that a dispatcher has given out, or that no member will get: removes them, requeues them or makes
  * them dead letters. Changes to the durable queue are collected as operations. Only the active server does this.
  */
+import { required } from '../../../base/index.ts';
+import { DEAD_BECAUSE } from '../operations/dead-letters.ts';
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
-import type { Actor, NoteKind } from '../operations/trail-notes.ts';
+import { DROPPED_BECAUSE, type Actor, type NoteKind } from '../operations/trail-notes.ts';
 import type { Trail } from '../operations/trail.ts';
 import type { ClientDrops } from './client-drops.ts';
 import type { DispatchedQueue, Source } from './dispatched-queue.ts';
@@ -20,6 +22,9 @@ import {
   type RequeuedDelivery,
   type UnackedDelivery,
 } from './unacked-deliveries.ts';
+
+/** Maximum number of messages that expire or are pushed out with one proposal. The next ones follow when it is committed. */
+export const REMOVED_MAX = 1024;
 
 /** A subscription that is not durable has no dead letters. It drops a message that has failed this often. */
 const LOCAL_FAILURES_MAX = 20;
@@ -109,11 +114,23 @@ export class Settlements {
   removeExpired(source: Source, number: number): void {
     const { declared } = this.#group;
     this.#note('expired', source, number, null);
-    if (this.#group.policy.whenExpired === 'deadLetter')
-      return this.#failures.add(number, { why: 'it has expired', isCounted: false, isFinal: true });
+    if (this.#group.policy.whenExpired === 'deadLetter' || declared?.terms?.deadLetterExchange !== undefined)
+      return this.#failures.add(number, { why: DEAD_BECAUSE.expired, isCounted: false, isFinal: true });
     if (declared === null) this.#context.clientDrops.count('expired', 1);
     else this.#context.drops.count(declared.name, 'expired', 1);
     this.remove(source, number);
+  }
+
+  /** Removes a message of a declared queue that has too many ready ones. */
+  removeExcess(source: Source, number: number): void {
+    const { name, terms } = required(
+      this.#group.declared,
+      'the settings of a queue with too many ready messages',
+    );
+    if (terms?.deadLetterExchange !== undefined)
+      return this.#failures.add(number, { why: DEAD_BECAUSE.tooMany, isCounted: false, isFinal: true });
+    this.#context.drops.count(name, 'full', 1);
+    this.drop(source, number, DROPPED_BECAUSE.full);
   }
 
   /** See `DeliveryOwner.settle`. */
@@ -140,6 +157,7 @@ export class Settlements {
       if (unacked.isHeld) this.#context.clientDrops.count('failed', 1);
       return this.settle(unacked, 'rejected', why);
     }
+    if (kind === 'discard') return this.settle(unacked, 'rejected', why);
     if (this.isDeadLetterQueue) {
       this.note('rejected', unacked, why);
       return this.#annotate(unacked, annotations);

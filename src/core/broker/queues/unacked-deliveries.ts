@@ -60,8 +60,11 @@ export type Fault = 'own' | 'shared' | 'none' | 'refused';
  */
 export type LostConsumer = 'only' | 'first' | 'later';
 
-/** `retriable`: the client has given up on the message, so the setting `rejectedRetries` applies. */
-export type RejectionKind = 'final' | 'retriable';
+/**
+ * `retriable`: the client has given up on the message, so the setting `rejectedRetries` applies. `discard`: it wants no dead
+ * letter, and the caller counts the drop.
+ */
+export type RejectionKind = 'final' | 'retriable' | 'discard';
 
 /** Owns unacked deliveries: the dispatcher of a group or of a declared queue. */
 export interface DeliveryOwner {

@@ -12,6 +12,8 @@ import {
   type AmqpHandler as EngineHandler,
   type AmqpOpen,
 } from '../../../core/amqp/index.ts';
+import { AMQP_091_HEADER, isAmqp091Header } from '../../../core/amqp091/index.ts';
+import type { ProtocolHandler } from '../protocol-handler.ts';
 import type { Connection } from '../connection.ts';
 import type { CloseAction, DisconnectReason } from '../disconnect-reason.ts';
 import { JmsHandler, type JmsHandlerDeps } from '../jms/jms-handler.ts';
@@ -39,9 +41,19 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
   /** The parts of messages whose last frames have not arrived. */
   #unfinishedBytes = 0;
 
-  /** `onOutput`: called when the engine has output that waits for its `flush`. */
-  constructor(connection: Connection, deps: JmsHandlerDeps, onOutput: (engine: AmqpConnection) => void) {
+  /** The first bytes, until they show the version. */
+  #opening: Buffer | null = NO_BYTES;
+  readonly #earlierVersion: () => ProtocolHandler;
+
+  /** `onOutput`: called when the engine has output that waits for its `flush`. `earlierVersion`: creates the handler for AMQP 0-9-1. */
+  constructor(
+    connection: Connection,
+    deps: JmsHandlerDeps,
+    onOutput: (engine: AmqpConnection) => void,
+    earlierVersion: () => ProtocolHandler,
+  ) {
     super(connection, deps);
+    this.#earlierVersion = earlierVersion;
     const { context } = deps;
     const { frameSizeMax, sessionsMax, linksMax, messageSizeMax, idleTimeout } = context.amqp;
     this.#engine = new AmqpConnection({
@@ -90,6 +102,14 @@ export class AmqpHandler extends JmsHandler<ConnectedClient> {
 
   protected push(bytes: Buffer): void {
     this.#engine.receive(bytes);
+    if (this.#opening === null) return;
+    const start = Buffer.concat([this.#opening, bytes]);
+    const { length } = AMQP_091_HEADER;
+    this.#opening = start.length < length ? start : null;
+    if (!isAmqp091Header(start.subarray(0, length))) return;
+    const handler = this.#earlierVersion();
+    this.connection.handOver(handler);
+    handler.receive(start.subarray(length));
   }
 
   protected readFrames(): void {

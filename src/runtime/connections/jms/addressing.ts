@@ -2,7 +2,15 @@
  * Resolves the addresses of one client, and decides whether it may use them. By default, temporary destinations need
  * no rule, because only their owner consumes. Rules that deny both actions still forbid them.
  */
-import { foreignQueueName, foreignTopic, type ForeignName } from '../../../base/index.ts';
+import {
+  EXCHANGE_FAMILY_PREFIX,
+  FAMILY_PREFIX,
+  foreignQueueName,
+  foreignTopic,
+  isServerNamed,
+  QUEUES,
+  type ForeignName,
+} from '../../../base/index.ts';
 import { excessOf, isDeadLetterQueue, sourceQueueOf } from '../../../core/broker/index.ts';
 import {
   addressesIn,
@@ -180,12 +188,18 @@ export class Addressing {
             `queue names that start with ${TEMPORARY_QUEUE} are reserved for temporary queues. Use another name`,
           )
         : new EndedDestination(address);
+    const declared = kind === 'queue' ? broker.queues.get(name) : null;
+    if (declared?.terms?.declaration !== undefined) {
+      if (use === 'receive' && declared.terms.owner !== undefined && !this.#is(declared.terms.owner))
+        return NOT_CREATOR;
+      if (isServerNamed(name))
+        return this.checkTemporary(destination, use) ?? (use === 'send' ? null : this.#checkSources(name));
+    }
     const { access } = clientAdmission;
     const { topicPrefix } = this.naming;
     // The first message would create a queue that collects the topic.
     const collects =
-      use === 'receive' ||
-      (this.virtualTopicOf(destination) !== undefined && broker.queues.get(name) === null);
+      use === 'receive' || (declared === null && this.virtualTopicOf(destination) !== undefined);
     const topic = collects ? access.deniedQueueTopic(identity, address, topicPrefix) : null;
     if (topic !== null) {
       const text = `the queue ${quoted(name)} collects ${quoted(topic)}, and the rules do not allow it to subscribe to all of that. See \`lockstep rule list\``;
@@ -196,7 +210,7 @@ export class Addressing {
         ? access.mayPublish(identity, address)
         : access.maySubscribe(identity, address, topicPrefix)
     )
-      return kind === 'queue' && broker.queues.get(name) === null ? this.checkAdmin(name, 'create') : null;
+      return kind === 'queue' && declared === null ? this.checkAdmin(name, 'create') : null;
     return refusal('LS_AMQP_DENIED', 'denied', use === 'send' ? 'publish' : 'subscribe', address);
   }
 
@@ -205,6 +219,45 @@ export class Addressing {
     if (this.#context.clientAdmission.access.mayAdminister(this.#identity, queue)) return null;
     const text = `no rule allows it to ${action} the queue ${quoted(queue)}, and access.queueAdmin is rule. Use \`lockstep queue ${action}\`, or add a rule with activemq-admin#`;
     return new Refusal('LS_AMQP_DENIED', 'denied', text);
+  }
+
+  /** Returns null if the client may use the exchange. `receive`: bind to it. */
+  checkExchange(name: string, use: AddressUse): Refusal | null {
+    const action = use === 'send' ? 'publish' : 'subscribe';
+    return this.#context.clientAdmission.access.mayUseExchange(this.#identity, name, action)
+      ? null
+      : refusal('LS_AMQP_DENIED', 'denied', action, EXCHANGE_FAMILY_PREFIX + name);
+  }
+
+  /** Returns null if the client may use this queue of AMQP 0-9-1. If it is missing, the client need not be allowed to create it. */
+  checkQueue(name: string, use: AddressUse): Refusal | null {
+    const destination = { kind: 'queue', address: QUEUES + name, name } as const;
+    const {
+      broker,
+      clientAdmission: { access },
+    } = this.#context;
+    if (broker.queues.get(name) !== null) return this.check(destination, use);
+    if (isServerNamed(name)) return this.checkTemporary(destination, use);
+    const action = use === 'send' ? 'publish' : 'subscribe';
+    return access[use === 'send' ? 'mayPublish' : 'maySubscribe'](this.#identity, destination.address)
+      ? null
+      : refusal('LS_AMQP_DENIED', 'denied', action, destination.address);
+  }
+
+  /** Returns null if the client may publish to every queue of the virtual host with this prefix. */
+  checkAllQueues(prefix: string): Refusal | null {
+    return this.#context.clientAdmission.access.mayPublishToAllQueues(this.#identity, prefix)
+      ? null
+      : refusal('LS_AMQP_DENIED', 'denied', 'publish', `${FAMILY_PREFIX}${prefix}*`);
+  }
+
+  /** No rule names a queue that the server has named, so its reader needs the right to the exchanges that fill it. */
+  #checkSources(name: string): Refusal | null {
+    for (const { source } of this.#context.broker.exchanges.bindingsTo({ kind: 'queue', name })) {
+      const refused = this.checkExchange(source, 'receive');
+      if (refused !== null) return refused;
+    }
+    return null;
   }
 
   #is(owner: DestinationOwner | null): boolean {

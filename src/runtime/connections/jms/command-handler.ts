@@ -80,6 +80,12 @@ export abstract class CommandHandler<Command> extends JmsHandler<JmsClient> {
     return this.decoder.peek();
   }
 
+  /** What one of its messages waits for; null if none waits for space. */
+  protected get obstacle(): Refusal | null {
+    for (const { obstacle } of this.#queues) if (obstacle !== null) return obstacle;
+    return null;
+  }
+
   protected get isWaiting(): boolean {
     if (this.#pauses > 0 || this.#afterSends !== null || this.#hasTooManySends()) return true;
     // A client that has closed only its own side still gets its answers.

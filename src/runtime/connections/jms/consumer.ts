@@ -2,14 +2,15 @@
  * A consumer of a queue, a subscription or a topic. It sends as far as its credit, the socket and the memory allow, and
  * decides whose fault a failure is. Each protocol extends it with its frames.
  */
-import type {
-  ConsumedMessage,
-  ConsumerEnd,
-  ConsumerOptions,
-  LostConsumer,
-  Message,
-  QueueConsumer,
-  UnackedDelivery,
+import {
+  DEAD_BECAUSE,
+  type ConsumedMessage,
+  type ConsumerEnd,
+  type ConsumerOptions,
+  type LostConsumer,
+  type Message,
+  type QueueConsumer,
+  type UnackedDelivery,
 } from '../../../core/broker/index.ts';
 import { mqttText } from '../../../core/translation/index.ts';
 import { ConsumerAccount } from '../delivery/consumer-account.ts';
@@ -26,11 +27,11 @@ export const NOT_PROCESSED = 'its consumers could not process it';
 
 /** Returns the reason for a dead letter. `cause`: the client's own words. */
 export const rejectionText = (cause?: string): string =>
-  cause === undefined ? 'a client rejected it' : `a client rejected it: ${mqttText(quoted(cause))}`;
+  cause === undefined ? DEAD_BECAUSE.rejected : `${DEAD_BECAUSE.rejected}: ${mqttText(quoted(cause))}`;
 
 export type ConsumerTerms = Pick<
   ConsumerOptions,
-  'mode' | 'isSingleActive' | 'expectsOrder' | 'obeysPrefetchMax'
+  'mode' | 'isSingleActive' | 'isSole' | 'isPolling' | 'expectsOrder' | 'obeysPrefetchMax'
 > &
   Pick<LinkView, 'name' | 'address'> &
   Readonly<{ commandBytes?: number }>;

@@ -1,5 +1,5 @@
 /** The refusals of the JMS layer. A code that AMQP clients have always had is the same in every protocol. */
-import { countWithNoun, LIMITS, WireError } from '../../../base/index.ts';
+import { countWithNoun, isRoutedAddress, LIMITS, shownAddress, WireError } from '../../../base/index.ts';
 import type { Refused, SubmitOutcome } from '../../../core/broker/index.ts';
 import type { DestinationRefusal } from '../destinations.ts';
 import { amqpOptions } from './options.ts';
@@ -172,6 +172,10 @@ const SELECTORS_TOO_COSTLY = tooLarge(
   'the selectors of the subscribers would take too long. Shorten the properties that they search with LIKE, or commit more often',
 );
 
+const ROUTE_TOO_LONG = tooLarge(
+  'it would take too long to match the bindings of its exchange. Use fewer # in their patterns, or fewer bindings with headers',
+);
+
 export const DELETED = refusal('LS_AMQP_DESTINATION', 'deleted', 'its queue was deleted');
 
 const REASONS: Readonly<Record<DestinationRefusal['refusal'], RefusalReason>> = {
@@ -191,8 +195,9 @@ export function admissionRefusal({ reason, why }: Refused, address: string): Ref
   return reason === 'diskFull' ? DISK_FULL : (reason === 'topic' ? tooLarge : overLimit)(why);
 }
 
-export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: 'rejected' }>): Refusal {
-  switch (why) {
+export function submitRefusal(rejection: Extract<SubmitOutcome, { type: 'rejected' }>): Refusal {
+  const address = shownAddress(rejection.address);
+  switch (rejection.why) {
     case 'full':
       return overLimit(
         `a queue for ${quoted(address)} is full, or its dead letters are. \`lockstep problems\` shows which, and what helps`,
@@ -214,7 +219,7 @@ export function submitRefusal({ why, address }: Extract<SubmitOutcome, { type: '
         `the pair has no space for another prepared XA branch: they may be ${LIMITS.xaBranches}, with ${LIMITS.xaBranchesBytes} bytes, if the memory allows it. See \`lockstep transaction list\``,
       );
     case 'selectors':
-      return SELECTORS_TOO_COSTLY;
+      return isRoutedAddress(rejection.address) ? ROUTE_TOO_LONG : SELECTORS_TOO_COSTLY;
     case 'gone':
       return new Refusal(
         'LS_AMQP_DESTINATION',

@@ -1,9 +1,14 @@
-/** Profile section `amqp`: addresses, logins and limits for AMQP 1.0 clients. The limits apply to the whole JMS layer. */
+/** Profile section `amqp`: addresses, logins and limits for AMQP clients. The limits apply to the whole JMS layer. */
 import { TOPIC_STYLES, choice, count, list, milliseconds, size, type Options } from '../../../base/index.ts';
 
 const MIB = 1024 * 1024;
 
 export const amqpOptions = {
+  virtualHosts: list(
+    'names',
+    'Virtual hosts for AMQP 0-9-1 clients, besides /. The queues and exchanges of billing have names that start with billing/.',
+    { countMax: 1_000, relation: 'same' },
+  ),
   plainAddress: choice(
     'queue',
     ['queue', 'topic'] as const,
@@ -53,10 +58,14 @@ export const amqpOptions = {
     max: 32 * MIB,
     relation: 'same',
   }),
-  sessionsMax: count(1_024, 'Maximum number of sessions with links on one connection.', {
-    min: 1,
-    max: 65_536,
-  }),
+  sessionsMax: count(
+    1_024,
+    'Maximum number of sessions with links on one connection, and of the channels of AMQP 0-9-1.',
+    {
+      min: 1,
+      max: 65_536,
+    },
+  ),
   linksMax: count(16_384, 'Maximum number of links, which are producers and consumers, in one session.', {
     min: 1,
     max: 65_536,

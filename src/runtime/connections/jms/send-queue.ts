@@ -46,6 +46,8 @@ export type Send = Readonly<{
   isRepeated?: boolean;
   /** See `SendRules.passTransient`. */
   mayGoDirect?: boolean;
+  /** Asked before it waits for a full queue. If this returns false, it is refused instead. */
+  mayWait?: (full: Rejection) => boolean;
   done: (refused: Refusal | null) => void;
 }>;
 
@@ -300,7 +302,7 @@ export class SendQueue implements Waiter {
       const size = copies.reduce((sum, { content }) => sum + content.payload.length, 0);
       if (count > 0 && (rejection !== null || bytes + size > BATCH.bytes)) break;
       const full = rejection?.why === 'full' ? context.spaceGate.whyFull({ sender, sends: copies }) : null;
-      if (full !== null) return this.#waitOrRefuse(full);
+      if (full !== null) return this.#waitOrRefuse(full, entry.item.send.mayWait?.(full) ?? true);
       for (const send of copies) {
         turnsOf(clock).count(broker.recipientCount(send.content.address));
         sends.push(send);
@@ -334,8 +336,8 @@ export class SendQueue implements Waiter {
     batch.commit(sender, done);
   }
 
-  #waitOrRefuse(full: Rejection): void {
-    if (mayWait(full)) return this.#wait(submitRefusal(full), full.address);
+  #waitOrRefuse(full: Rejection, isPatient: boolean): void {
+    if (isPatient && mayWait(full)) return this.#wait(submitRefusal(full), full.address);
     this.#finish(1, submitRefusal(full));
     this.#client.context.readQueue.defer(this.#resume);
   }

@@ -1,6 +1,13 @@
 /** The rules for each message that a client sends: its destination, the client's rights, the limits and its duplicate ID. */
-import { QUEUES, STEP_BYTES, turnsOf, type Random } from '../../../base/index.ts';
-import type { DuplicateId, Submission } from '../../../core/broker/index.ts';
+import {
+  QUEUES,
+  shownAddress,
+  STEP_BYTES,
+  turnsOf,
+  type Publication,
+  type Random,
+} from '../../../base/index.ts';
+import { withPublication, type DuplicateId, type Submission } from '../../../core/broker/index.ts';
 import {
   contentAt,
   delayOf,
@@ -52,6 +59,8 @@ export type SendTerms = Readonly<{
   isMoved?: boolean;
   /** It is stored even if it is not persistent. */
   mustBeStored?: boolean;
+  /** Where it was published, if the message must remember that. */
+  publication?: Publication | undefined;
 }>;
 
 /** For `LinkView.queue`. */
@@ -103,7 +112,11 @@ export class SendRules {
     const { address } = destination;
     const isStored =
       isAwaited || isTransacted || mustBeStored || incoming.header.isDurable || isQueue(destination);
-    const sent = contentAt(incoming, address, isStored ? 1 : 0, isQueue(destination) ? sentAt : undefined);
+    const { publication } = terms;
+    const marked = publication
+      ? { ...incoming, properties: withPublication(incoming.properties, publication) }
+      : incoming;
+    const sent = contentAt(marked, address, isStored ? 1 : 0, isQueue(destination) ? sentAt : undefined);
     const content = context.admission.admit(sent, '', sentAt, isStored, terms.isMoved);
     if ('reason' in content) return admissionRefusal(content, address);
     const duplicateId = duplicateIdOf(incoming, terms, isStored, context.random);
@@ -111,7 +124,7 @@ export class SendRules {
       const why = context.whyNoMemory({ type: 'submit', sender, at: sentAt, content, duplicateId });
       if (why !== null) return overLimit(`its _AMQ_DUPL_ID can't be remembered, because ${why}`);
     }
-    connection.traffic.admitted(address, content.arrivedAt !== undefined, sentAt);
+    connection.traffic.admitted(shownAddress(address), content.arrivedAt !== undefined, sentAt);
     return { content, duplicateId };
   }
 

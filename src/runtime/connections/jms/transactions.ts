@@ -6,6 +6,7 @@ import { type Cancel, ByteWriter } from '../../../base/index.ts';
 import type {
   BranchTerms,
   Decision,
+  Rejection,
   Submission,
   SubmitOutcome,
   UnackedDelivery,
@@ -115,7 +116,7 @@ export class ClientTransaction {
 
   #add(submission: Submission): void {
     if (!this.#admit(true)) return;
-    const { content, duplicateId } = submission;
+    const { content, duplicateId, onUnrouted } = submission;
     const { payload, properties, address, header } = content;
     const texts = address + (duplicateId?.text ?? '') + (header?.groupId ?? '');
     const bytes = payload.length + properties.length + Buffer.byteLength(texts) + MESSAGE_BYTES;
@@ -124,7 +125,11 @@ export class ClientTransaction {
     // A view would keep all bytes that arrived with it in memory.
     const isView = payload.length * 2 < payload.buffer.byteLength;
     const copy = isView ? (this.#copies ??= new ByteWriter()).raw(payload).take() : null;
-    this.#work.send({ content: copy === null ? content : { ...content, payload: copy }, duplicateId });
+    this.#work.send({
+      content: copy === null ? content : { ...content, payload: copy },
+      duplicateId,
+      onUnrouted,
+    });
   }
 
   #dropReply(): Refusal | null {
@@ -184,7 +189,7 @@ export class ClientTransaction {
    */
   commit(
     done: (failure: Refusal | null) => void,
-    onWait?: (obstacle: Refusal) => void,
+    onWait?: (obstacle: Refusal, full: Rejection) => void,
     branch?: BranchTerms,
   ): void {
     const client = this.#client;
@@ -210,7 +215,7 @@ export class ClientTransaction {
     const sender = client.senderIn(this.session);
     this.#work.commit(sender, finish, {
       waitMs: client.context.memory.whyNotWait(0) === null ? client.context.amqp.transactionTimeout : 0,
-      onWait: onWait && ((full) => onWait(submitRefusal(full))),
+      onWait: onWait && ((full) => onWait(submitRefusal(full), full)),
       explain: submitRefusal,
       branch,
     });

@@ -9,7 +9,7 @@ import type { EarlierPrefetches } from './earlier-prefetches.ts';
 import type { Request } from './answers.ts';
 import type { SinglyRead } from './prefetch-window.ts';
 import type { Replay } from './replay.ts';
-import type { Switchover } from './switchover.ts';
+import type { Switchover } from '../jms/switchover.ts';
 
 export type OpenWireHost = Readonly<{
   client: JmsClient;

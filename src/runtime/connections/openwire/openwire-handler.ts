@@ -25,12 +25,10 @@ import type { Advisories } from './advisories.ts';
 import { answerTo, connectionError, type Request } from './answers.ts';
 import { ConnectedClient } from './connected-client.ts';
 import { Replay } from './replay.ts';
-import type { SwitchingClient } from './switchover.ts';
+import { LastSends, type SwitchingClient } from '../jms/switchover.ts';
 
 /** The lower time wins. So a client that has kept its default gets a shorter one, and waits less after a power cut. */
 const INACTIVITY_MS = { clientDefault: 30_000, instead: 5_000 } as const;
-/** In a switchover: the wait for a client's commits, and the silence after which no more of its sends are expected. */
-const PARTING_MS = 500;
 const HEARTBEAT_MS_MIN = 50;
 /** Java logs in only when its program first uses the connection. Heartbeats keep it for this many connect timeouts. */
 const UNUSED_TIMEOUTS = 6;
@@ -58,11 +56,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
   #isBridge = false;
   #hasFailover = false;
   #hasSentUnawaited = false;
-  /**
-   * For the end of its sends in a switchover. `answering`: it gets the answers to its commits, and no further one is made.
-   * `closed`: the server has closed its side, and reads until the client has noticed that. Null: its sends go on.
-   */
-  #parting: Readonly<{ step: 'answering' | 'closed'; since: number }> | null = null;
+  readonly #lastSends = new LastSends();
   /** The answer to all commands after a refused login. The client closes the socket when it has read that. */
   #refusal: Refusal | null = null;
 
@@ -89,27 +83,17 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
   collectSends(): boolean {
     const { client } = this;
     const maySend = this.#hasSentUnawaited || (this.#hasFailover && (client?.producers ?? 0) > 0);
-    if (client === null || (!maySend && this.#parting === null)) return false;
-    const now = this.deps.context.clock.now();
-    this.#parting ??= { step: 'answering', since: now };
-    if (this.#parting.step === 'answering') {
-      // A commit may be waiting for space.
-      if (client.committing.size > 0 && now - this.#parting.since < PARTING_MS) return true;
-      this.#parting = { step: 'closed', since: now };
-      this.connection.endStream();
-    }
-    const isSilent =
-      this.bufferedBytes === 0 && now - Math.max(client.heardAt, this.#parting.since) >= PARTING_MS;
-    return !isSilent && client.whyNotRead() === null;
+    if (client === null || (!maySend && this.#lastSends.step === 'sending')) return false;
+    return this.#lastSends.collect(client, this.bufferedBytes, () => this.connection.endStream());
   }
 
   onCancelled(): void {
-    if (this.#parting !== null) this.connection.close({ type: 'serverStops' });
+    if (this.#lastSends.step !== 'sending') this.connection.close({ type: 'serverStops' });
   }
 
   /** The messages of its consumers have not failed if the server has ended the connection. */
   override closeActionFor(reason: DisconnectReason): CloseAction {
-    return super.closeActionFor(this.#parting === null ? reason : { type: 'serverStops' });
+    return super.closeActionFor(this.#lastSends.step === 'sending' ? reason : { type: 'serverStops' });
   }
 
   override ended(): void {
@@ -124,7 +108,8 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
     if (format === null) throw malformed(`a ${command.kind} before WireFormatInfo`);
     const isTransacted = 'transactionId' in command && command.transactionId !== null;
     // Without an answer, the client takes its transaction for rolled back, and asks the next server to unsubscribe.
-    if (this.#parting !== null && (isTransacted || command.kind === 'RemoveSubscriptionInfo')) return;
+    if (this.#lastSends.step !== 'sending' && (isTransacted || command.kind === 'RemoveSubscriptionInfo'))
+      return;
     this.#hasSentUnawaited ||= 'content' in command && !isTransacted && !command.responseRequired;
     if (command.kind === 'KeepAliveInfo') this.#keepAlive(command, format);
     switch (command.kind) {
@@ -163,7 +148,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
 
   protected fail(why: Refusal): void {
     this.close(
-      this.#parting?.step === 'closed' ? null : this.#format && encodeCommand(connectionError(why)),
+      this.#lastSends.step === 'closed' ? null : this.#format && encodeCommand(connectionError(why)),
       why,
     );
   }
@@ -180,7 +165,7 @@ export class OpenWireHandler extends CommandHandler<Command> implements Switchin
   }
 
   readonly #write = (command: CommandDraft | null, size?: number): void => {
-    if (command !== null && this.connection.isOpen && this.#parting?.step !== 'closed')
+    if (command !== null && this.connection.isOpen && this.#lastSends.step !== 'closed')
       this.connection.writePieces(commandPieces(command, size));
   };
 

@@ -4,7 +4,7 @@ import type { WireProtocol } from '../jms/jms-service.ts';
 import { EarlierPrefetches } from './earlier-prefetches.ts';
 import { Advisories } from './advisories.ts';
 import { OpenWireHandler } from './openwire-handler.ts';
-import { Switchover } from './switchover.ts';
+import { Switchover } from '../jms/switchover.ts';
 
 export function openWireProtocol(deps: JmsHandlerDeps): WireProtocol {
   const [advisories, switchover] = [new Advisories(deps.context), new Switchover(deps)];

@@ -1,5 +1,6 @@
 /** Shows AMQP values as JSON or as plain text. The result is at most six times as long as the encoded value, plus a little for each value. */
-import { amqpIdText, type AmqpValue } from '../amqp/index.ts';
+import { amqpIdText } from './message.ts';
+import type { AmqpValue } from './value.ts';
 
 /** Integers keep all their digits. Binary values are in base64, and timestamps in ms since 1970. */
 export function valueJson(value: AmqpValue): string {

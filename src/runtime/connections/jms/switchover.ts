@@ -1,12 +1,40 @@
 /**
- * What OpenWire's clients need before a switchover. First, consumers finish their messages: each acknowledgement that comes
- * too late makes a dead letter, because the client rejects the redelivery as a repeat. Then the last sends are collected,
- * because the client never repeats one that it does not wait for.
+ * What the clients of OpenWire and AMQP 0-9-1 need before a switchover. First, consumers finish their messages: OpenWire's client
+ * rejects a redelivery as a repeat, and some programs for RabbitMQ take it for a failure. Then the last sends are collected,
+ * because no client repeats one that it does not wait for.
  */
-import type { JmsHandlerDeps } from '../jms/jms-handler.ts';
+import type { JmsClient } from './jms-client.ts';
+import type { JmsHandlerDeps } from './jms-handler.ts';
 
 /** The wait for consumers ends early if no message is acknowledged for `IDLE_MS`. */
 const [POLL_MS, IDLE_MS, WAIT_MS_MAX] = [10, 100, 900] as const;
+
+/** The wait for a client's commits, and the silence after which no more of its sends are expected. */
+const PARTING_MS = 500;
+
+/** The end of one client's sends. */
+export class LastSends {
+  /**
+   * `answering`: the client gets the answers to its commits, and no further one is made. `closed`: the server has closed its
+   * side, and reads until the client has noticed that.
+   */
+  step: 'sending' | 'answering' | 'closed' = 'sending';
+  #since = 0;
+
+  /** See `SwitchingClient.collectSends`. `close`: ends the server's side. */
+  collect(client: JmsClient, bufferedBytes: number, close: () => void): boolean {
+    const now = client.context.clock.now();
+    if (this.step === 'sending') [this.step, this.#since] = ['answering', now];
+    if (this.step === 'answering') {
+      // A commit may be waiting for space.
+      if (client.committing.size > 0 && now - this.#since < PARTING_MS) return true;
+      close();
+      [this.step, this.#since] = ['closed', now];
+    }
+    const isSilent = bufferedBytes === 0 && now - Math.max(client.heardAt, this.#since) >= PARTING_MS;
+    return !isSilent && client.whyNotRead() === null;
+  }
+}
 
 export interface SwitchingClient {
   /** Number of messages that its consumers have not acknowledged. */
