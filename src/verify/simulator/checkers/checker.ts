@@ -16,6 +16,7 @@ import type { OrderClients } from '../orders/order-clients.ts';
 import type { OrderEvent } from '../orders/order-log.ts';
 import type { OrderChanges } from '../orders/order-places.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
+import type { RoutingModel } from '../jms/routing-model.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 
 export type CheckerView = Readonly<{
@@ -33,6 +34,8 @@ export type CheckerView = Readonly<{
   forwards: readonly SimForward[];
   /** Null if the run has no JMS programs. */
   jms: JmsLog | null;
+  /** Null if the run has no AMQP 0-9-1 program. */
+  routing: RoutingModel | null;
   /** Null if the run has no failing programs. */
   orders: OrderClients | null;
   /** Null if both servers have this release from the start. */

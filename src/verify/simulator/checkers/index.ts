@@ -43,6 +43,7 @@ import { queueOneReader } from './queue-one-reader.ts';
 import { recoversUnattended } from './recovers-unattended.ts';
 import { rejoinPauses } from './rejoin-pauses.ts';
 import { retainedLast } from './retained-last.ts';
+import { routedWhole } from './routed-whole.ts';
 import { tracesAgree } from './traces-agree.ts';
 import { truthfulTails } from './truthful-tails.ts';
 import { slowNotDead } from './slow-not-dead.ts';
@@ -84,6 +85,7 @@ export const allCheckers = (view: CheckerView): readonly Checker[] => [
   jmsRedeliveriesMarked(),
   jmsTransactions(view),
   jmsRepliesArrive(view),
+  routedWhole(view),
   groupOrder(view),
   noGroupStarves(view),
   ownFailures(view),

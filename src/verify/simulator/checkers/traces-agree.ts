@@ -92,11 +92,12 @@ class Comparison {
   }
 
   #isTrue({ type, by, queue, xid }: TraceEvent, trace: TracedSend): boolean {
-    const [{ name, text }, { orders, forwards, managedQueue }] = [trace, this.#view];
+    const [{ name, text }, { orders, forwards, managedQueue, routing }] = [trace, this.#view];
     const [copy, order] = [this.#copies.get(text), orders?.log.orders.get(name)];
     const outcome = this.#transactions.get(text)?.outcome;
     const did = (action: 'sent' | 'received' | 'acknowledged' | 'rejected'): boolean =>
       this.#actions.has(by?.name ?? '', action, name);
+    const routed = routing?.messages.get(name.trimEnd());
     const isMqtt = by?.protocol === 'mqtt';
     if (type === 'unexplained' || type === 'noNotes' || type === 'notesLost') return false;
     // No log has the wills, and the messages of consumer-mix.ts.
@@ -105,7 +106,7 @@ class Comparison {
       case 'sent':
         // Workers send an order on under its name.
         if (by?.kind === 'client')
-          return isMqtt ? did('sent') : order !== undefined || copy?.sender === by.name;
+          return isMqtt ? did('sent') : (order ?? routed) !== undefined || copy?.sender === by.name;
         return by?.kind === 'server' || by?.kind === 'forward';
       case 'queued':
         return outcome !== 'rolledBack';

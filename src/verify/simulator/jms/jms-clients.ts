@@ -3,6 +3,8 @@ import { isDeadLetterQueue, type Broker } from '../../../core/broker/index.ts';
 import type { AmqpOptions } from '../../../runtime/connections/index.ts';
 import type { SimClientDeps } from '../clients/sim-client.ts';
 import { defaultAmqp, type SimPair } from '../pair/sim-pair.ts';
+import { RoutingModel } from './routing-model.ts';
+import { RoutingProgram } from './routing-program.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { consumerMix } from './consumer-mix.ts';
 import { IDLE_TIMEOUT_MS, type FailoverConnection } from './failover-connection.ts';
@@ -13,7 +15,7 @@ import { jmsPrograms, type JmsProgram, type ProgramDeps } from './programs.ts';
 
 /**
  * `hasPrograms`: false if the run has only the failing programs of orders/. `mixRandom`: null without consumer-mix.ts.
- * `xaRandom`: null without XA.
+ * `xaRandom`: null without XA. `routingRandom`: null without the program for AMQP 0-9-1.
  */
 export type JmsPlan = Readonly<{
   random: SimRandom;
@@ -21,13 +23,14 @@ export type JmsPlan = Readonly<{
   hasPrograms: boolean;
   mixRandom: SimRandom | null;
   xaRandom: SimRandom | null;
+  routingRandom: SimRandom | null;
 }>;
 
 /** With little credit, the servers keep few IDs for duplicate detection. */
 export const drawJmsPlan = (
   random: SimRandom,
   hasPrograms: boolean,
-  extras: Pick<JmsPlan, 'mixRandom' | 'xaRandom'>,
+  extras: Pick<JmsPlan, 'mixRandom' | 'xaRandom' | 'routingRandom'>,
 ): JmsPlan => ({
   random,
   ...extras,
@@ -46,6 +49,7 @@ export type JmsClientsDeps = Readonly<{
   hasPrograms: boolean;
   mixRandom: SimRandom | null;
   xaRandom: SimRandom | null;
+  routingRandom: SimRandom | null;
   client: (clientId: string, random?: SimRandom) => SimClientDeps;
   events: JmsLogEvents;
 }>;
@@ -54,6 +58,7 @@ type Connection = Pick<FailoverConnection, 'isOpen' | 'start' | 'stop' | 'drop'>
 
 export class JmsClients {
   readonly log: JmsLog;
+  readonly routing: RoutingModel | null;
   readonly #programs: readonly JmsProgram<Connection>[];
   #phase: 'sending' | 'finishing' | 'stopped' = 'sending';
 
@@ -64,8 +69,11 @@ export class JmsClients {
       log: this.log,
       isFinishing: () => this.#phase !== 'sending',
     });
-    const { xaRandom } = deps;
+    const { xaRandom, routingRandom } = deps;
+    const routing = (this.routing = routingRandom && new RoutingModel());
+    const router = routingRandom && routing && new RoutingProgram(depsOf('routing', routingRandom), routing);
     this.#programs = [
+      ...(router === null ? [] : [{ connection: router, isIdle: router.isIdle }]),
       ...(deps.hasPrograms
         ? [...jmsPrograms(depsOf), ...groupPrograms(depsOf), ...openWirePrograms(depsOf)]
         : []),

@@ -120,7 +120,9 @@ export class JmsLog {
   /** Notes the copies that are still queued, and returns where each of these messages is. `except`: the queues of other programs. */
   findQueued({ queues }: Pick<Broker, 'queues'>, except: readonly string[]): JmsQueued {
     const queued = new Map<JmsMessage, 'queued' | 'deadLetter'>();
-    for (const { name, queue } of queues.all().filter((one) => !except.includes(one.name)))
+    for (const { name, queue } of queues
+      .all()
+      .filter((one) => !except.includes(one.name) && one.terms?.declaration === undefined))
       for (const { message } of queue.since(0)) {
         const copy = message.header === undefined ? null : this.found(textOfStored(message.payload));
         if (copy !== null) queued.set(copy.message, isDeadLetterQueue(name) ? 'deadLetter' : 'queued');

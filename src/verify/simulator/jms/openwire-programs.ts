@@ -44,13 +44,16 @@ const requester: Program = (session, { clock, log, random, isFinishing }) => {
   return () => false;
 };
 
-const responder: Program = (session, { log, random }) => {
+const responder: Program = (session, { clock, log, random }) => {
   const respond = (): void =>
     session.receive((source, acknowledge) => {
-      session.send(log.create({ kind: 'reply', to: source.replyTo ?? '', source }), () => {
-        acknowledge();
-        respond();
-      });
+      const reply = (): void =>
+        session.send(log.create({ kind: 'reply', to: source.replyTo ?? '', source }), (isFull) => {
+          if (isFull) return void clock.after(PAUSE_MS_MAX, reply);
+          acknowledge();
+          respond();
+        });
+      reply();
       if (random.chance(DROP_PART)) session.connection.drop();
     });
   session.consume(REQUESTS);

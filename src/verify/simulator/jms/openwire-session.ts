@@ -95,7 +95,8 @@ export class OpenWireSession {
     });
   }
 
-  send(message: JmsMessage, done: () => void): void {
+  /** `isFull`: it was a reply, which never waits for space. */
+  send(message: JmsMessage, done: (isFull: boolean) => void): void {
     const { clientId, log } = this.#deps;
     this.unanswered += 1;
     this.connection.request(
@@ -103,9 +104,9 @@ export class OpenWireSession {
       (refusal) => {
         this.unanswered -= 1;
         if (refusal === null) log.wasAccepted(message);
-        else if (message.kind !== 'reply' || !refusal.includes('InvalidDestination'))
+        else if (message.kind !== 'reply' || !/InvalidDestination|ResourceAllocation/.test(refusal))
           log.events.reportViolation(`${clientId} can't send ${message.id}: ${refusal}`);
-        done();
+        done(refusal?.includes('ResourceAllocation') === true);
       },
     );
   }

@@ -3,6 +3,7 @@
  * that behave like TCP: the bytes arrive in order and with random delays, and not at all while the path is blocked.
  * If a process dies, its connections are closed and the clients learn this. If a machine loses power, they don't.
  */
+import { AMQP_091_HEADER } from '../../../core/amqp091/index.ts';
 import type { Clock, JmsProtocol, ProtocolName } from '../../../base/index.ts';
 import { checkPassed } from '../../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents } from '../../../ports/index.ts';
@@ -42,6 +43,8 @@ type Connection = {
   needsDrain: boolean;
   /** Data from the server is held in transit. */
   isStalled: boolean;
+  /** The server goes on reading after it has closed its own side, as it does for OpenWire and AMQP 0-9-1. */
+  isReadAfterEnd: boolean;
   isServerClosed: boolean;
   isClientClosed: boolean;
   /** When the server last read from it or closed it, and the longest time between two such events. */
@@ -162,6 +165,7 @@ export class SimListener {
       isPaused: false,
       needsDrain: false,
       isStalled: false,
+      isReadAfterEnd: protocol === 'openwire',
       isServerClosed: false,
       isClientClosed: false,
       activeAt: this.#clock.now(),
@@ -171,6 +175,7 @@ export class SimListener {
     connection.toServer.put({ kind: 'syn' });
     return {
       send: (bytes) => {
+        if (bytes.equals(AMQP_091_HEADER)) connection.isReadAfterEnd = true;
         if (!connection.isClientClosed) connection.toServer.put({ kind: 'bytes', bytes: Buffer.from(bytes) });
       },
       close: () => {
@@ -316,9 +321,8 @@ export class SimListener {
         connection.isPaused = false;
         connection.toServer.resume();
       },
-      // Only for OpenWire does the server go on reading after it has closed its own side.
       end: () =>
-        connection.protocol === 'openwire'
+        connection.isReadAfterEnd
           ? connection.toClient.put({ kind: 'end' })
           : process.after(0, () => this.#closeAtServer(connection, true)),
       destroy: () => process.after(0, () => this.#closeAtServer(connection, true)),

@@ -4,6 +4,7 @@ import { deadLetterQueueOf } from '../../../core/broker/index.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import type { JmsClients } from '../jms/jms-clients.ts';
 import type { OrderClients } from '../orders/order-clients.ts';
+import { PLACES } from '../jms/routing-model.ts';
 import { MIXED_QUEUE } from '../jms/consumer-mix.ts';
 import { DEAD_ORDERS } from '../orders/order-log.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
@@ -93,6 +94,7 @@ export class FinalPhase {
             MIXED_QUEUE,
             deadLetterQueueOf(MIXED_QUEUE),
             ...forwarded,
+            ...PLACES.lost,
           ]);
     if (queued !== null) this.#monitor.check((checker) => checker.onJmsEnd?.(queued));
     jms.stop();

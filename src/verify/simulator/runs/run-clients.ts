@@ -234,7 +234,8 @@ export class RunClients {
         declared,
         traffic,
         () => true,
-        sensor.hasExpiry ? ['full', 'expired'] : ['full'],
+        // At its share of a full disk, it drops the messages with QoS 0.
+        sensor.hasExpiry ? ['full', 'disk', 'expired'] : ['full', 'disk'],
       );
       this.queues.push(queue);
       for (let n = random.below(3); n > 0; n -= 1)
@@ -250,10 +251,10 @@ export class RunClients {
     return sensor;
   }
 
-  #createJms({ random, hasPrograms, mixRandom, xaRandom }: JmsPlan): JmsClients {
+  #createJms({ random, hasPrograms, mixRandom, xaRandom, routingRandom }: JmsPlan): JmsClients {
     const { pair, trace, options, onJmsDelivery, onViolation } = this.#deps;
     return new JmsClients({
-      ...{ pair, hasPrograms, mixRandom, xaRandom },
+      ...{ pair, hasPrograms, mixRandom, xaRandom, routingRandom },
       client: (clientId, own = random) => this.#client(clientId, false, own),
       events: {
         note: (text) => {

@@ -60,6 +60,8 @@ export type RunChoices = Readonly<{
   hasConsumerMix: boolean | null;
   /** True to add XA to the JMS programs; null to let the seed decide. */
   hasXa: boolean | null;
+  /** The same for the program for AMQP 0-9-1. */
+  hasRouting: boolean | null;
   /** The failing programs; null to add them if the run has JMS programs, or if one of `faults` needs them. */
   orders: Partial<OrderChoices> | 'none' | null;
   /** Null to let the seed decide. */
@@ -69,6 +71,8 @@ export type RunChoices = Readonly<{
   /** Where the lock is; null to let the faults or the seed decide. */
   lock: LockKind | null;
 }>;
+
+const ROUTING_PART = 0.75;
 
 export const BY_SEED: RunChoices = {
   faults: null,
@@ -81,6 +85,7 @@ export const BY_SEED: RunChoices = {
   hasJms: null,
   hasConsumerMix: null,
   hasXa: null,
+  hasRouting: null,
   orders: null,
   forwards: null,
   older: null,
@@ -128,7 +133,7 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
     queueRandom: drawPart(seed + 0x90e0e, QUEUES_PART, choices.hasQueues),
     operatorRandom: drawPart(seed + 0x09e4a, OPERATOR_PART, choices.hasOperator),
     forwards: drawForwards(seed, choices.forwards),
-    ...drawPrograms(seed, choices),
+    ...drawPrograms(seed, choices, upgrade === null),
     lasting: drawLasting(seed, lock, choices),
     rotRandom: drawPart(seed + 0x407, ROT_PART, choices.hasRot ?? byDefault),
     haltRandom: drawPart(seed + 0x4a17, HALT_PART, choices.hasHalt ?? byDefault),
@@ -136,7 +141,12 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
   };
 }
 
-function drawPrograms(seed: number, choices: RunChoices): Pick<RunPlan, 'jms' | 'orders'> {
+/** `isCurrent`: both servers have this release from the start. */
+function drawPrograms(
+  seed: number,
+  choices: RunChoices,
+  isCurrent: boolean,
+): Pick<RunPlan, 'jms' | 'orders'> {
   const random = new SimRandom(seed + 0xa3c9);
   const isDrawn = random.chance(JMS_PART);
   const hasJms = choices.hasJms ?? isDrawn;
@@ -146,6 +156,7 @@ function drawPrograms(seed: number, choices: RunChoices): Pick<RunPlan, 'jms' | 
     jms: drawJmsPlan(random, hasJms, {
       mixRandom: hasJms ? drawPart(seed + 0x313c, CONSUMER_MIX_PART, choices.hasConsumerMix) : null,
       xaRandom: hasJms ? drawPart(seed + 0x7a, XA_PART, choices.hasXa) : null,
+      routingRandom: hasJms && isCurrent ? drawPart(seed + 0x091, ROUTING_PART, choices.hasRouting) : null,
     }),
     orders: orders === 'none' ? null : drawOrderPlan(random, orders),
   };

@@ -82,6 +82,7 @@ export const NO_EXTRAS = {
   hasJms: false,
   hasConsumerMix: false,
   hasXa: false,
+  hasRouting: false,
   forwards: 'none',
   lasting: 'none',
   hasRot: false,
@@ -190,6 +191,7 @@ class Simulation {
       managedQueue: this.#clients.operator?.log ?? null,
       forwards: this.#clients.forwards,
       jms: this.#clients.jms?.log ?? null,
+      routing: this.#clients.jms?.routing ?? null,
       orders: this.#clients.orders,
       mayTimeJump: () => CLOCK_FAULTS.some((name) => this.#faultInjector.counts.has(name)),
       wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
@@ -290,7 +292,11 @@ class Simulation {
       faults: Object.fromEntries(this.#faultInjector.counts),
       states: this.#monitor.states,
       forwards: forwardCounts(this.#clients.forwards, pair.active),
-      jms: { ...this.#clients.jms?.log.counts(), ...this.#clients.orders?.log.counts },
+      jms: {
+        ...this.#clients.jms?.log.counts(),
+        ...this.#clients.jms?.routing?.counts,
+        ...this.#clients.orders?.log.counts,
+      },
       lasting: this.#lasting?.counts ?? {},
       archive: this.#archive?.counts ?? {},
     };
