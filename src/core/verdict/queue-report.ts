@@ -36,7 +36,6 @@ const DROP_TEXTS = {
   age: 'older than limits.ageMax',
   disk: 'a disk was nearly full',
   abandoned: 'the client did not come back',
-  rejected: 'rejected by a consumer',
   deleted: 'deleted with the queue',
   selectors: 'too much work for the selectors',
 } as const;
@@ -131,9 +130,9 @@ const NOT_DECLARED = 'not declared yet';
 /** Describes what a queue has dropped. */
 export const queueNotes = ({ drops, deadLetterDrops, burstAt }: QueueFacts): string[] => [
   ...droppedText(drops, 'message'),
-  ...purgedText(drops, 'message'),
+  ...removedText(drops, 'message'),
   ...droppedText(deadLetterDrops, 'dead letter'),
-  ...purgedText(deadLetterDrops, 'dead letter'),
+  ...removedText(deadLetterDrops, 'dead letter'),
   ...(burstAt === undefined
     ? []
     : [`dead letters came in a burst at ${minuteText(burstAt)}. ${BACKOFF_ADVICE}`]),
@@ -142,8 +141,11 @@ export const queueNotes = ({ drops, deadLetterDrops, burstAt }: QueueFacts): str
 const BACKOFF_ADVICE =
   'To turn on redelivery with backoff, add queueSettings: { "*": { redeliveryDelay: 1s } } to the profile, and run lockstep apply';
 
-const purgedText = (drops: DropReport | undefined, what: string): string[] =>
-  drops?.purged ? [`${countWithNoun(drops.purged, what)} purged`] : [];
+/** What an operator or a consumer has asked for is no problem. */
+const removedText = (drops: DropReport | undefined, what: string): string[] => [
+  ...(drops?.purged ? [`${countWithNoun(drops.purged, what)} purged`] : []),
+  ...(drops?.rejected ? [`${countWithNoun(drops.rejected, what)} rejected by consumers and dropped`] : []),
+];
 
 /** For example `3 messages dropped (expired), the last at 2026-12-18 02:10`. Empty if there were none. */
 function droppedText(drops: DropReport | undefined, what: string): string[] {
@@ -169,8 +171,6 @@ export const DROP_ADVICE: Readonly<Record<DropReason, string>> = {
   age: LIMIT_ADVICE,
   expired: 'make sure that consumers read in time, or send with a longer expiry',
   disk: 'free disk space on both servers',
-  rejected:
-    'to keep rejected messages, give the queue a deadLetterExchange or a deadLetterQueue in queueSettings',
   abandoned: 'make sure that clients come back in time',
   deleted: 'if such messages matter, read them before their queue is deleted',
   selectors: 'shorten the properties that selectors search, or use fewer selectors',

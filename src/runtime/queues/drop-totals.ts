@@ -115,7 +115,7 @@ export class DropTotals implements BrokerPlugin {
       const queue =
         dropAccountOf(name, broker.queues) === DROP_ACCOUNTS.temporary ? DROP_ACCOUNTS.temporary : name;
       const total = { ...this.#totalOf(queue) };
-      const dropped = totalOf(drops) - drops.purged;
+      const dropped = totalOf(drops) - drops.purged - drops.rejected;
       if (dropped > 0) total.at = pairClock.now();
       for (const reason of DROP_REASONS) total[reason] += drops[reason];
       this.#changed.set(queue, { total, added: (this.#changed.get(queue)?.added ?? 0) + dropped });

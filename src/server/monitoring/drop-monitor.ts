@@ -131,8 +131,12 @@ export class DropMonitor extends Monitor {
   #take(queue: string, everyMs: number, origin?: QueueOrigin): Drops {
     const { clock, log, originOf, sourcesOf } = this.#deps;
     const account = this.#accountOf(queue);
-    // The event of the operator's command reports a purge.
-    const drops = { ...eachReason((reason) => account.total[reason] - account.reported[reason]), purged: 0 };
+    // The event of the operator's command reports a purge. Some frameworks reject every message that they retry.
+    const drops = {
+      ...eachReason((reason) => account.total[reason] - account.reported[reason]),
+      purged: 0,
+      rejected: 0,
+    };
     if (totalOf(drops) === 0 || clock.now() - account.reportedAt < everyMs) return NO_DROPS;
     account.reportedAt = clock.now();
     this.#save(
@@ -225,7 +229,9 @@ function remediesFor(
         : 'Raise durableSubscriptions.deleteAfter',
   };
   return DROP_REASONS.flatMap((reason) =>
-    reason === 'purged' || drops[reason] === 0 ? [] : (remedies[reason] ?? DROP_ADVICE[reason]),
+    reason === 'purged' || reason === 'rejected' || drops[reason] === 0
+      ? []
+      : (remedies[reason] ?? DROP_ADVICE[reason]),
   )
     .map((advice) => advice.charAt(0).toUpperCase() + advice.slice(1))
     .join('. ');
