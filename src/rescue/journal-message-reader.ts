@@ -45,7 +45,7 @@ type WithoutMessage =
   | ('dropRetained' | 'access' | 'adopt' | 'declareQueue' | 'defineQueue' | 'purgeQueue' | 'pauseQueue')
   | ('boundDeliveries' | 'configureQueue' | 'endQueue' | 'endIdleQueue' | 'markUnused')
   | ('fail' | 'requeue' | 'barrier' | 'xaJoin' | 'xaForget' | 'rememberSend' | 'configureSession')
-  | 'trimHistories';
+  | ('trimHistories' | 'changeRouting');
 
 type SendOp = Extract<Op, { type: 'submit' | 'transact' }>;
 type XaOp = Extract<Op, { type: 'xaPrepare' | 'xaCommitPart' | 'xaResolve' }>;

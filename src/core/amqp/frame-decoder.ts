@@ -133,7 +133,7 @@ function otherProtocol(start: Buffer): AmqpViolation {
   const [what, remedy] =
     otherProtocolIn(text.startsWith('AMQP\x02') ? Buffer.of(0x16) : start, 'amqp') ??
     (text.startsWith('AMQP')
-      ? ['another version of AMQP, such as 0-9-1', 'Use a library for AMQP 1.0']
+      ? ['another version of AMQP', 'Use a library for AMQP 1.0 or 0-9-1']
       : ['another protocol', 'Use a library for AMQP 1.0, such as Qpid JMS']);
   return new AmqpViolation('LS_AMQP_HEADER', CONDITION.framingError, amqpErrors.LS_AMQP_HEADER(what, remedy));
 }

@@ -1,7 +1,7 @@
 /** AMQP 0-9-1, RabbitMQ's protocol, without sockets, clock or broker: its frames, and the stored form of its messages. */
 export { Amqp091Decoder, isAmqp091Header, AMQP_091_HEADER, type Command, type Content } from './decoder.ts';
 export { REPLY, replyOfCode, type ReplyName } from './errors.ts';
-export { argumentsOf, readTable, tableOf, type Table } from './fields.ts';
+export { argumentsOf, readTable, tableOf } from './fields.ts';
 export {
   contentFrames,
   fitsFrame,

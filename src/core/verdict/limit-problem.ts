@@ -83,13 +83,13 @@ const WORDS: Readonly<Record<PairLimit, Words>> = {
   },
   'autoQueues.declaredMax': {
     what: 'queues that AMQP 0-9-1 clients have declared',
-    holder: 'with names like',
+    holder: 'named',
     todo: 'delete unused ones with `lockstep queue delete`',
     command: 'lockstep queue list',
   },
   'autoQueues.exchangesMax': {
     what: 'exchanges',
-    holder: 'with names like',
+    holder: 'named',
     todo: 'delete unused ones with `lockstep exchange delete`',
     command: 'lockstep exchange list',
   },

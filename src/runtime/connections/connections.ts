@@ -26,7 +26,7 @@ import { Backpressure } from './backpressure.ts';
 import { ClientRegistry } from './client-registry.ts';
 import type { Connection } from './connection.ts';
 import type { BrokerPlugin } from './broker-plugin.ts';
-import type { Protocol } from './protocol-handler.ts';
+import type { Protocol } from './protocol.ts';
 import { describeDisconnect, type DisconnectReason, type ConnectionError } from './disconnect-reason.ts';
 import { ConnectionTable } from './connection-table.ts';
 import { DeliveryLoop } from './delivery-loop.ts';

@@ -10,7 +10,7 @@ import { SysPublisher, type SysPairView, type SysSnapshot } from '../../sys/inde
 import type { Admission } from '../admission.ts';
 import type { Connection } from '../connection.ts';
 import type { SharedBudget } from '../memory-budget.ts';
-import type { Protocol } from '../protocol-handler.ts';
+import type { Protocol } from '../protocol.ts';
 import type { ConnectionContext } from '../connection-context.ts';
 import { WillsAndExpiry } from './wills-and-expiry.ts';
 import { SessionSweep } from './session-sweep.ts';
