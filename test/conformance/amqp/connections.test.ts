@@ -16,7 +16,7 @@ test('a supported header is answered with the same one, and the first frame is o
 });
 
 test.each([
-  ['AMQP 0-9-1', 'AMQP\x00\x00\x09\x01', 'another version of AMQP'],
+  ['AMQP 0-10', 'AMQP\x01\x01\x00\x0a', 'another version of AMQP'],
   ['AMQP 1.1', 'AMQP\x00\x01\x01\x00', 'another version of AMQP'],
   ['the TLS header', 'AMQP\x02\x01\x00\x00', 'listeners.amqps'],
   ['a TLS handshake', '\x16\x03\x01', 'listeners.amqps'],

@@ -9,7 +9,7 @@ import { checkPassed } from '../../../src/core/pair/index.ts';
 import type { ListenerEvents } from '../../../src/ports/index.ts';
 import type { ClientPermissions } from '../../../src/runtime/access/index.ts';
 import { Connections, SharedBudget } from '../../../src/runtime/connections/index.ts';
-import type { Protocol } from '../../../src/runtime/connections/protocol-handler.ts';
+import type { Protocol } from '../../../src/runtime/connections/protocol.ts';
 import type { ConnectionContext } from '../../../src/runtime/connections/connection-context.ts';
 import { defaultAmqp } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';

@@ -1,5 +1,6 @@
 /** Which rows share a pair, and with which settings. */
 import { CONFIGURATION_ROWS, MOST_QUEUES } from './configuration.ts';
+import { LARGEST_DECLARATIONS, LONGEST_HOST, MOST_DECLARATIONS } from './exchanges.ts';
 import { JMS_SIZE_ROWS, JMS_TOTAL_ROWS } from './jms.ts';
 import type { Life } from './life.ts';
 import {
@@ -54,6 +55,11 @@ export const LIVES: Readonly<Record<string, Life>> = {
   'the largest transactions and subscriptions': { settings: HIGHEST, rows: JMS_SIZE_ROWS },
   'the largest XA branches': { settings: HIGHEST, rows: [LARGEST_BRANCHES] },
   'the most XA branches': { settings: [], rows: [MOST_BRANCHES] },
+  'the largest declarations': {
+    settings: [`amqp.virtualHosts=${LONGEST_HOST}`],
+    rows: [LARGEST_DECLARATIONS],
+  },
+  'the most declarations': { settings: [`amqp.virtualHosts=${LONGEST_HOST}`], rows: [MOST_DECLARATIONS] },
   'the fixed totals': { settings: [], rows: JMS_TOTAL_ROWS },
   'the lowered totals': { settings: LOWERED, rows: TOTAL_ROWS, forwards: limitedForwards },
   'the most users, rules, operators and queues': { settings: [MOST_QUEUES], rows: CONFIGURATION_ROWS },

@@ -66,7 +66,7 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['enterprise.backupUrls', 'listeners.more', 'web.proxies', 'addresses', 'swaps', 'archives'],
     'archives.*.trailExcludes',
     ...['access.certificateUsers', 'access.certificateUsers.*.subjects', 'access.jmsxUserIdTrusted'],
-    'amqp.xaRecoveryUsers',
+    ...['amqp.xaRecoveryUsers', 'amqp.virtualHosts'],
     ...['ldap.servers', 'ldap.domains', 'ldap.queues', 'ldap.queues.*.read', 'ldap.queues.*.manage'],
     ...['ldap.roles.look', 'ldap.roles.member', 'ldap.roles.run', 'ldap.roles.decide'],
     ...[
@@ -88,6 +88,8 @@ export const REASONS: Readonly<Record<string, readonly string[]>> = {
       'forwards',
       'forwards.*.from',
       'queueSettings.*.prefetchMax',
+      'queueSettings.*.readyMax',
+      'queueSettings.*.readySizeMax',
       'queueSettings.*.rejectedRetries',
       'queueSettings.*.redeliveryImmediate',
       'queueSettings.*.redeliveryMultiplier',
@@ -127,7 +129,7 @@ export const NOT_OF_THE_PAIR: Readonly<Record<string, readonly string[]>> = {
     ...['annotationsBytes', 'explicitIdsPerAddress', 'familiesPerUser', 'groupNameBytes', 'groupsPerUser'],
     ...['jmsClientIdLength', 'messageHeadBytes', 'messageIdLength', 'patternsPerOperator', 'queueNameLength'],
     ...['ruleFilterBytes', 'rulePatternBytes', 'selectorBytes', 'subscriptionNameLength', 'userNameBytes'],
-    ...['userPropertiesPerMessage', 'xidBytes'],
+    ...['userPropertiesPerMessage', 'xidBytes', 'argumentsBytes', 'deathsPerMessage', 'virtualHostBytes'],
   ],
   'At the limit, the oldest makes way or the work slows down, which is the normal state of a busy pair.': [
     ...['duplicateIds', 'duplicateIdsLength', 'xaHistoryBytes', 'mqtt.pendingSizeMax', 'journal.retain'],
