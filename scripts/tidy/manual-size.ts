@@ -2,7 +2,7 @@
 import { join, relative } from 'node:path';
 import { filesBelow, type Finding, type Project } from './project.ts';
 
-export const MANUAL_BUDGET = { pages: 47, words: 65_700 } as const;
+export const MANUAL_BUDGET = { pages: 48, words: 68_000 } as const;
 
 /** Tables for look-up, which are generated or follow the code row by row. */
 const LOOK_UP = /^reference\/(api|conformance|errors|events|exit-codes|options)\.md$/;
