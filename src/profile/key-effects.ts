@@ -6,7 +6,7 @@
 /** `stored`: it can remove messages or subscriptions, even of clients that are not connected. */
 export type KeyEffect = 'clients' | 'stored';
 
-const QUEUE = 'messagesMax|sizeMax|whenFull|whenExpired|deadLetterQueue';
+const QUEUE = 'messagesMax|sizeMax|whenFull|whenExpired|deadLetterQueue|messageTtl|readyMax|readySizeMax';
 const LISTENER = 'enabled|host|port|path|proxyProtocol';
 const CERTIFICATES = 'certificateFile|clientCertificates|clientCaFile';
 
@@ -32,11 +32,12 @@ const PATTERNS: Readonly<Record<KeyEffect, readonly string[]>> = {
     'mqtt.connectionsMax|packetSizeMax|topicSizeMax|topicLevelsMax|subscriptionsMax|localQueuesSizeMax',
     'mqtt.retainedMessagesMax|retainedSizeMax|retainedPerClientMax|retainAvailable',
     'mqtt.qosMax|clientIdRequired|whenDenied',
-    'amqp.plainAddress|topicNames|saslMechanisms|plainWithoutTls|xaRecoveryUsers',
+    'amqp.plainAddress|topicNames|saslMechanisms|plainWithoutTls|xaRecoveryUsers|virtualHosts',
     'amqp.messageSizeMax|sessionsMax|linksMax|transactionMessagesMax|transactionSizeMax',
     'access.anonymous|passwordless|certificateNames|temporaryRights',
     'access.certificateUsers.*.subjects',
     'autoQueues.countMax|subscriptionsMax|temporaryMax|temporaryPerUserMax|temporaryPerUserSizeMax',
+    'autoQueues.declaredMax|exchangesMax|bindingsMax',
     'ldap',
   ],
 };

@@ -6,9 +6,21 @@ const queueText = (name: string): string => `the queue ${visibleText(JSON.string
 
 /** Returns null if the queue drops nothing because of its new settings. */
 export function dropWarning(
-  { name, queue, settings }: DeclaredQueueView,
+  { name, queue, settings, terms }: DeclaredQueueView,
   next: DeclaredQueue,
 ): string | null {
+  const amounts = [
+    ['ttlMs', 'messageTtl', queue.length > 0 ? Infinity : 0],
+    ['messages', 'readyMax', queue.length],
+    ['bytes', 'readySizeMax', queue.bytes],
+  ] as const;
+  // 0 means no limit.
+  for (const [limit, key, amount] of amounts)
+    if (
+      (next.terms?.readyLimits?.[limit] || Infinity) <
+      Math.min(amount, terms?.readyLimits?.[limit] || Infinity)
+    )
+      return `${queueText(name)} has ${countWithNoun(queue.length, 'message')}, and will remove at once those beyond its new ${key}, the oldest first`;
   const { bounds } = next.settings;
   const overflow = bounds.whenFull === 'dropOldest' ? overflowOf(queue, settings.bounds, bounds) : null;
   if (overflow === null) return null;

@@ -45,11 +45,20 @@ export function* limitEffects(deps: LimitEffectDeps, { before, next }: Profiles)
 
   texts.push(...(yield* localQueueEffects(deps, next.mqtt.localQueuesSizeMax)));
 
+  for (const host of before.amqp.virtualHosts)
+    if (!next.amqp.virtualHosts.includes(host))
+      texts.push(
+        `Clients will no longer be able to connect to the virtual host ${quoted(host)}. Its queues stay`,
+      );
+
   if (isDeepStrictEqual(before.autoQueues, next.autoQueues)) return texts;
   const counts = {
     countMax: 0,
     subscriptionsMax: broker.queues.countOf('subscription'),
     temporaryMax: broker.queues.countOf('temporary'),
+    declaredMax: broker.queues.countOf('client'),
+    exchangesMax: broker.exchanges.count,
+    bindingsMax: broker.exchanges.bindingCount,
   };
   const byUser = new Map<string | null, { count: number; bytes: number }>();
   for (const queue of broker.queues.all()) {
@@ -100,4 +109,7 @@ const CREATED = [
   ['countMax', 'new queues of clients'],
   ['subscriptionsMax', 'new durable subscriptions'],
   ['temporaryMax', 'new temporary queues and topics'],
+  ['declaredMax', 'new queues of AMQP 0-9-1 clients'],
+  ['exchangesMax', 'new exchanges'],
+  ['bindingsMax', 'new bindings'],
 ] as const;

@@ -26,6 +26,7 @@ const HARMLESS = {
   'applies only to later messages and queues': [
     'mqtt.(messageExpiryMax|untypedPayload)|stomp.(messageTypes|untypedBody)',
     `access.(jmsxUserId|jmsxUserIdTrusted|queueAdmin)|autoQueues.enabled|${QUEUE}.(timeToLive|directDelivery)`,
+    `${QUEUE}.(deadLetterExchange|deadLetterRoutingKey)`,
   ],
   'the messages stay, in their queue or as dead letters': [
     `${QUEUE}.(failuresMax|rejectedRetries|keepOrder|prioritizedMessages|prefetchMax|parked)`,

@@ -459,3 +459,19 @@ test('a preview that fails or does not end becomes a warning', async () => {
   for (const run of timers) run();
   expect(await late).toMatch(/took more than 5 s/);
 });
+
+test('settings: limits on waiting messages, on declarations and on virtual hosts', async () => {
+  const pair = await AmqpPair.start();
+  await pair.fill('q', 'a', 'b', 'c');
+  const base = ['amqp.virtualHosts=billing'];
+  await expectEffects(pair, base, [
+    [
+      'queueSettings={q: {readyMax: 2}}',
+      /"q" has 3 messages, and will remove at once those beyond its new readyMax/,
+    ],
+    ['queueSettings={q: {readyMax: 3}}'],
+    ['queueSettings={q: {messageTtl: 1 h}}', /beyond its new messageTtl/],
+    ['autoQueues.exchangesMax=0', /autoQueues.exchangesMax.*new exchanges/],
+    ['amqp.virtualHosts=other', /the virtual host "billing"/],
+  ]);
+});
