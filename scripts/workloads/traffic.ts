@@ -2,6 +2,7 @@
 import { otherServer } from '../../src/base/index.ts';
 import { sleep } from '../bench/session.ts';
 import { amqp } from './clients/amqp.ts';
+import { amqp091 } from './clients/amqp091.ts';
 import type { Client, Delivery, LogIn } from './clients/client.ts';
 import { Line } from './clients/line.ts';
 import { mqtt } from './clients/mqtt.ts';
@@ -10,7 +11,7 @@ import { stomp } from './clients/stomp.ts';
 import { TRUST, type LimitedPair } from './limited-pair.ts';
 import { within, type Protocol, type Workload } from './workload.ts';
 
-const LOG_IN: Record<Protocol, LogIn> = { mqtt3: mqtt(4), mqtt5: mqtt(5), amqp, openwire, stomp };
+const LOG_IN: Record<Protocol, LogIn> = { mqtt3: mqtt(4), mqtt5: mqtt(5), amqp, amqp091, openwire, stomp };
 /** What a producer without transactions sends before it waits. */
 const WINDOW = { messages: 500, bytes: 1_000_000 };
 const SLOW_UPLOAD_MS = 1_000;
@@ -145,7 +146,7 @@ export class Traffic {
     work: (client: Client, line: Line) => Promise<unknown>,
   ): Promise<void> {
     const { hasTls, hasSlowReaders, audience, size, prefetch } = this.#workload;
-    const listener = protocol.replace(/\d/, '') + (hasTls ? 's' : '');
+    const listener = protocol.replace(/\d+/, '') + (hasTls ? 's' : '');
     const isConsumer = clientId.startsWith('consumer');
     let server = this.#pair.active;
     for (let pauseMs = RETRY_MS.first; !this.isStopped; pauseMs = Math.min(1.5 * pauseMs, RETRY_MS.max)) {

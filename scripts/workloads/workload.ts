@@ -6,7 +6,7 @@ import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 
 const JMS = ['amqp', 'openwire', 'stomp'] as const;
 const MQTT = ['mqtt3', 'mqtt5'] as const;
-export type Protocol = (typeof JMS | typeof MQTT)[number];
+export type Protocol = (typeof JMS | typeof MQTT)[number] | 'amqp091';
 
 export type Workload = Readonly<{
   seed: number;
@@ -90,7 +90,7 @@ export function drawWorkload(seed: number): Workload {
     LIMITS.transactionSize / (size + 500),
   );
   const kind = random.chance(1 / 3) ? random.oneOf(['kill', 'switchover'] as const) : null;
-  return {
+  const workload = {
     seed,
     producerProtocol,
     consumerProtocol,
@@ -107,6 +107,14 @@ export function drawWorkload(seed: number): Workload {
     hasSlowReaders: random.chance(0.6),
     hasSlowUploads: random.chance(0.2),
     takeover: kind === null ? null : { kind, at: (1 + random.below(9)) / 10 },
+  };
+  // Its messages meet the other protocols only in queues.
+  const sends091 = random.chance(0.25);
+  const reads091 = audience === 'workers' ? random.chance(0.25) : sends091;
+  return {
+    ...workload,
+    ...(sends091 && { producerProtocol: 'amqp091' }),
+    ...(reads091 && { consumerProtocol: 'amqp091' }),
   };
 }
 
