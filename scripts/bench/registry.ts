@@ -6,6 +6,7 @@ import { storeCheck } from './benches/store-check.ts';
 import { PEERS } from './peers.ts';
 import { connections } from './benches/connections.ts';
 import { crowd } from './benches/crowd.ts';
+import { exchanges } from './benches/exchanges.ts';
 import { gap } from './benches/gap.ts';
 import { jms } from './benches/jms.ts';
 import { overload } from './benches/overload.ts';
@@ -23,6 +24,7 @@ import { trace } from './benches/trace.ts';
 export const BENCHES: readonly Bench[] = [
   throughput,
   jms,
+  exchanges,
   overload,
   slowDisk,
   slowLine,
@@ -49,7 +51,7 @@ export const COMMON_OPTIONS: Readonly<Record<string, string>> = {
   quick: 'one short run of each point, to check that it works; its figures mean nothing',
   'against COMMIT[,COMMIT…]':
     'also measure the servers of earlier commits, back to the last release; their servers run side by side, and take turns with each run of a point',
-  'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
+  'against BROKER[,BROKER…]': `also measure other brokers (throughput, jms, exchanges, gap, crowd): ${PEERS.join(', ')}. Each runs alone, after Lockstep. If one is not installed, the report says how to install it`,
   'set KEY=VALUE': 'option of the servers; can be repeated',
   'json FILE': 'also write all figures as JSON',
   'directory DIR':
