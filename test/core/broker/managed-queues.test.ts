@@ -114,7 +114,7 @@ test('an origin or an optional field of a later release is not misread', () => {
     ...decodeOps(Buffer.concat([body.subarray(0, -2), Buffer.from(bytes)])),
   ];
   expect(ending(1, 0)).toEqual([define()]);
-  expect(() => ending(5, 0)).toThrow('origin');
+  expect(() => ending(6, 0)).toThrow('origin');
   expect(() => ending(1, 200)).toThrow('unknown tag');
 });
 

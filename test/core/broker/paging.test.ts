@@ -143,8 +143,15 @@ test('nothing stays stored when everything is settled, cleared and ended, howeve
       paged.finish();
       paged.checkpoint();
       paged.tidy();
-      // Duplicate IDs and XA branches outlive their messages.
-      const kept: number[] = [KINDS.time, KINDS.duplicateId, KINDS.branch, ...Object.values(ACCESS_KINDS)];
+      // Duplicate IDs and XA branches outlive their messages, and exchanges their queues.
+      const kept: number[] = [
+        KINDS.time,
+        KINDS.duplicateId,
+        KINDS.branch,
+        KINDS.exchange,
+        KINDS.binding,
+        ...Object.values(ACCESS_KINDS),
+      ];
       expect(paged.store.entries().filter(({ key }) => !kept.includes(key[0] ?? 0))).toEqual([]);
       expect(paged.committer.broker.stats().queuedMemoryBytes).toBe(0);
     }),

@@ -48,7 +48,7 @@ test('a message goes to those whose subscriptions match when it is applied, what
   }
 });
 
-test('a change clears the results, and none is kept for a long address', () => {
+test('a change clears the results, and that of a long address is kept only until the next one', () => {
   const known = new RouteCache();
   const some = { sessions: [], queues: [] };
   known.set('a', some);
@@ -56,6 +56,8 @@ test('a change clears the results, and none is kept for a long address', () => {
   known.clear();
   expect(known.get('a')).toBeUndefined();
   known.set('x'.repeat(10_000), some);
+  expect(known.get('x'.repeat(10_000))).toBe(some);
+  known.set('a', some);
   expect(known.get('x'.repeat(10_000))).toBeUndefined();
 });
 

@@ -54,7 +54,7 @@ test.each<readonly [string, Setting, string]>([
   ['topic://queue://q', {}, 'the name after topic:// starts with queue://'],
   ['temp-queue://temp-queue://7', {}, 'Remove that'],
   ['temp-topic://#', {}, "can't contain + or #"],
-  ['q'.repeat(201), {}, 'the limit is 200'],
+  ['q'.repeat(901), {}, 'the limit is 900'],
   ['forward/cloud', {}, 'reserved for forwards'],
   ['topic://a/#/b', {}, 'misplaced wildcard'],
   ['topic://a.+', { topicNames: 'activemq' }, 'misplaced wildcard'],

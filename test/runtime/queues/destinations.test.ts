@@ -72,7 +72,7 @@ describe('automatic queues', () => {
   test('are refused for a wrong name, above countMax, and if they are switched off', async () => {
     const server = await DestinationServer.start({ autoQueues: { countMax: 2 } });
     const ensure = (name: string): string | null => refusalOf(server.destinations.ensureQueue(name));
-    expect(['', 'a+b', 'a#', 'forward/x', 'a\u0000', 'x'.repeat(201)].map(ensure)).toEqual(
+    expect(['', 'a+b', 'a#', 'forward/x', 'a\u0000', 'x'.repeat(901)].map(ensure)).toEqual(
       Array(6).fill('invalid'),
     );
     expect(['temp/gone', 'a', 'b', 'a', 'c'].map(ensure)).toEqual(['unknown', null, null, null, 'limit']);

@@ -46,7 +46,15 @@ const subscription = (filter: string) =>
 const SUBSCRIPTION = subscription('t').name;
 
 test('every setting comes back as it was stored', () => {
-  const unusual = { ...UNUSUAL, deadLetterQueue: 'dead' };
+  const unusual = {
+    ...UNUSUAL,
+    deadLetterQueue: 'dead',
+    readyMax: 5,
+    readySizeMax: 2048,
+    messageTtl: 60,
+    deadLetterExchange: 'x',
+    deadLetterRoutingKey: 'k',
+  };
   // These don't affect how an entry is applied, so only the queue's own settings have them.
   expect(QUEUE_SETTING_KEYS.filter((key) => unusual[key] === QUEUE_DEFAULTS[key])).toEqual([
     'timeToLive',

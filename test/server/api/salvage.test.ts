@@ -72,7 +72,7 @@ test('a queue whose creation was set aside too is created again, and an AMQP mes
   const { send, firstIn } = salvager(pair);
   expect([await send(1, '$queue/a', AMQP), await send(2, '$queue/b')]).toEqual([PUBLISHED, PUBLISHED]);
   expect([firstIn('a'), firstIn('b')]).toMatchObject([AMQP, { payload: Buffer.from('m') }]);
-  expect(await send(3, `$queue/${'c'.repeat(201)}`)).toMatchObject({ code: 'LS_SALVAGE_QUEUE' });
+  expect(await send(3, `$queue/${'c'.repeat(901)}`)).toMatchObject({ code: 'LS_SALVAGE_QUEUE' });
   await pair.takeOver('crash');
   const client = await pair.connect();
   await client.consume('a');

@@ -31,7 +31,14 @@ async function monitored() {
     accepted: { connections: 0, filesForClients: ROOMY, bounds: { connectionsMax: ROOMY } },
     profile: {
       mqtt: { connectionsMax: ROOMY, retainedMessagesMax: ROOMY, retainedSizeMax: ROOMY },
-      autoQueues: { countMax: ROOMY, subscriptionsMax: ROOMY, temporaryMax: ROOMY },
+      autoQueues: {
+        countMax: ROOMY,
+        subscriptionsMax: ROOMY,
+        temporaryMax: ROOMY,
+        declaredMax: ROOMY,
+        exchangesMax: ROOMY,
+        bindingsMax: ROOMY,
+      },
     },
   } as unknown as LimitSources; // The monitor reads no other keys.
   const guard = new CheckGuard(pair.clock, { write: () => undefined });

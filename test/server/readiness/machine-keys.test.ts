@@ -19,6 +19,8 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['services.*.topic', 'services.*.needs', 'registry.name', 'mail.user', 'mail.from'],
     ...['triggers.*.email.*', 'triggers.*.webhook.text', 'triggers.*.message.*'],
     ...['amqp.xaRecoveryUsers', 'queues.*.from', 'virtualTopics.*.prefixes'],
+    ...['amqp.virtualHosts', 'queues.*.deadLetterExchange', 'queues.*.deadLetterRoutingKey'],
+    ...['queueSettings.*.deadLetterExchange', 'queueSettings.*.deadLetterRoutingKey'],
     ...['queues.*.deadLetterQueue', 'queueSettings.*.deadLetterQueue'],
     ...[
       'forwards.*.from',

@@ -11,7 +11,8 @@ const REASONS: Readonly<Record<string, string>> = {
   'The import translates it from the file, and reports the result.': `mqtt.connectionsMax mqtt.packetSizeMax amqp.messageSizeMax
     mqtt.localQueuesSizeMax queues queueSettings autoQueues.limits virtualTopics listeners.more`,
   'It delays messages, or is agreed with the client, and loses none.': `mqtt.inFlightMax mqtt.pendingSizeMax amqp.credit amqp.frameSizeMax`,
-  "ActiveMQ's clients can't reach it.": `mqtt.qosMax mqtt.receiveMax mqtt.topicAliasMax userPropertiesPerMessage`,
+  "ActiveMQ's clients can't reach it.": `mqtt.qosMax mqtt.receiveMax mqtt.topicAliasMax userPropertiesPerMessage
+    amqp.virtualHosts autoQueues.declaredMax autoQueues.exchangesMax autoQueues.bindingsMax virtualHostBytes argumentsBytes deathsPerMessage`,
   'Only old records are forgotten, and messages are still accepted.': `duplicateIds duplicateIdsLength explicitIdsPerAddress
     xaHistoryBytes annotationsBytes allAnnotationsBytes`,
   'A command or the profile is refused with its name, before any client depends on it.': `users rules memberships operators

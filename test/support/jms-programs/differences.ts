@@ -56,7 +56,7 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'refused',
-    what: "`+` or `#` in a name, or a queue's name that starts with `/` or has more than 200 characters",
+    what: "`+` or `#` in a name, or a queue's name that starts with `/` or has more than 900 characters",
     why: 'Each name is also an MQTT topic and a key in the store. Rename it',
   },
   {

@@ -35,6 +35,21 @@ export const bind = (queue: string, source: string, key = ''): MethodDraft => ({
   ...{ name: 'queue.bind', queue, exchange: source, key },
 });
 
+export function loginMethods({
+  user = '',
+  password = user,
+  virtualHost = '/',
+  frameMax = 0,
+}: Login): MethodDraft[] {
+  const capabilities = amqp.map(['connection.blocked', 'consumer_cancel_notify'].map((name) => [name, true]));
+  const response = Buffer.from(`\0${user}\0${password}`);
+  return [
+    { name: 'connection.start-ok', mechanism: 'PLAIN', response, properties: table({ capabilities }) },
+    { name: 'connection.tune-ok', frameMax, channelMax: 16 },
+    { name: 'connection.open', virtualHost },
+  ];
+}
+
 function lineOf({ method, content }: Command): string {
   if (method.name.endsWith('.close') && 'code' in method) return `${method.name} ${method.code}`;
   if (content !== null) return `${method.name} ${content.body?.toString()}`;
@@ -86,17 +101,8 @@ export class RabbitClient {
     );
   }
 
-  logIn({ user = '', password = user, virtualHost = '/', frameMax = 0 }: Login): void {
-    const capabilities = amqp.map(
-      ['connection.blocked', 'consumer_cancel_notify'].map((name) => [name, true]),
-    );
-    const response = Buffer.from(`\0${user}\0${password}`);
-    const steps: MethodDraft[] = [
-      { name: 'connection.start-ok', mechanism: 'PLAIN', response, properties: table({ capabilities }) },
-      { name: 'connection.tune-ok', frameMax },
-      { name: 'connection.open', virtualHost },
-    ];
-    for (const method of steps) this.socket.send(methodFrame(0, method));
+  logIn(login: Login): void {
+    for (const method of loginMethods(login)) this.socket.send(methodFrame(0, method));
   }
 
   write(...methods: readonly MethodDraft[]): void {
