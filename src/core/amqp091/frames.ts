@@ -7,7 +7,8 @@ export const FRAME = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
 export const [FRAME_END, HEAD_BYTES, FRAME_OVERHEAD] = [0xce, 7, 8] as const;
 export const [FRAME_BYTES_MIN, FRAME_BYTES_MAX] = [4096, 131_072] as const;
 /** The class `basic`, and the part of a content header before the properties. */
-export const [BASIC_CLASS, HEADER_START_BYTES] = [60, 12] as const;
+export const BASIC_CLASS = 60;
+const HEADER_START_BYTES = 12;
 
 export const HEARTBEAT = Buffer.of(FRAME.heartbeat, 0, 0, 0, 0, 0, 0, FRAME_END);
 
