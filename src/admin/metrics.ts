@@ -33,6 +33,7 @@ type BrokerCounts = Readonly<{
   droppedMessages: number;
   duplicates: number;
   repeats: number;
+  unrouted: number;
   jmsClients: Partial<Record<ProtocolName, number>>;
   amqpSubscriptions: number;
   temporaryQueues: number;
@@ -464,6 +465,11 @@ export const METRICS: readonly Metric[] = [
     'duplicates',
     'Messages that were accepted and not stored again, because duplicate detection knew their IDs.',
     ({ counts }) => counts.duplicates,
+  ),
+  counter(
+    'unrouted',
+    'Messages for an exchange that have reached no queue.',
+    ({ counts }) => counts.unrouted,
   ),
   counter(
     'rejected_repeats',

@@ -65,11 +65,14 @@ export function publicationAt(address: string): Publication {
 /** Returns the queue that a routing key names in the default exchange. */
 export const queueByKey = ({ exchange, key }: Publication): string => prefixIn(exchange) + escapeName(key);
 
+/** Comes before the name of an exchange where operators see addresses. */
+export const EXCHANGES = '$exchange/';
+
 /** Returns an address for people to read: that of the queue for the default exchange, or else `$exchange/<name>`. */
 export function shownAddress(address: string): string {
   if (!isRoutedAddress(address)) return address;
   const publication = publicationAt(address);
   return isDefaultExchange(publication.exchange)
     ? QUEUES + queueByKey(publication)
-    : `$exchange/${publication.exchange}`;
+    : EXCHANGES + publication.exchange;
 }

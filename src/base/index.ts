@@ -191,6 +191,7 @@ export {
   escapeKey,
   escapeName,
   exchangeName,
+  EXCHANGES,
   isDefaultExchange,
   isRoutedAddress,
   isServerNamed,
@@ -221,3 +222,11 @@ export {
   type Arguments,
   type QueueDeclaration,
 } from './queue-arguments.ts';
+export {
+  argumentsText,
+  checkedArguments,
+  routedNameIssue,
+  SHORT_TEXT_BYTES,
+  typedArgument,
+  virtualHostIssue,
+} from './typed-routing.ts';

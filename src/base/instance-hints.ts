@@ -9,7 +9,7 @@ export const systemdUnitOf = (name: string): string =>
 
 /** The commands that take `--pair`. A test compares them with the program. */
 export const PAIR_COMMANDS = [
-  'access|apply|backup|certificates|clear|clients|directory|doctor|drill|force-active|forward|group|import|log|rates|move|problems',
+  'access|apply|backup|certificates|clear|clients|directory|doctor|drill|exchange|force-active|forward|group|import|log|rates|move|problems',
   'operator|profiles|pub|quarantine|queue|registry|reload|replace|report|repository|restart|restore|retained|rule|salvage|store',
   'serve|server|service|status|stop|sub|switchover|tails|token|transaction|trigger|unretire|user|wait|watch|web|witness file|archive file',
 ].join('|');

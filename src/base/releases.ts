@@ -6,7 +6,7 @@ export const LAST_RELEASE = '0.8.0';
 /** What users are missing while their pair is upgrading, each as a noun phrase. */
 export const NEEDS_CURRENT_FORMAT: readonly string[] = [
   'direct delivery of messages from clients with a failover URL',
-  'AMQP 0-9-1 and exchanges',
+  "AMQP 0-9-1, exchanges and RabbitMQ's password hashes",
   'the queue settings messageTtl, readyMax, readySizeMax and deadLetterExchange',
   'wills for full queues',
   'keeping the messages of prepared XA branches in queues with dropOldest',

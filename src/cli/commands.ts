@@ -27,6 +27,7 @@ const GROUPS: Readonly<Record<string, Loaders>> = {
   },
   'Messages and clients:': {
     queue: async () => (await import('./queues/queue.ts')).addQueueCommand,
+    exchange: async () => (await import('./queues/exchange.ts')).addExchangeCommand,
     transaction: async () => (await import('./queues/transaction.ts')).addTransactionCommand,
     forward: async () => (await import('../features/forwards/cli/forward.ts')).addForwardCommand,
     retained: async () => (await import('./messages/retained.ts')).addRetainedCommand,

@@ -49,7 +49,7 @@ const hasHelpFlag = (args: readonly string[]): boolean => args.includes('--help'
 const PAIR_COMMANDS = [
   'apply',
   'problems',
-  ...['retained', 'watch', 'group', 'directory', 'transaction', 'quarantine'],
+  ...['retained', 'watch', 'group', 'directory', 'transaction', 'exchange', 'quarantine'],
   ...['status', 'web', 'doctor', 'log', 'report', 'switchover', 'wait', 'token', 'drill', 'backup', 'user'],
   ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
 ];

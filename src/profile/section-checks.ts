@@ -1,5 +1,11 @@
 /** Runs the checks that listeners, queues and each feature have for their own sections of a profile. */
-import { bytesText, LISTENER_KINDS, topicStyleIn, virtualTopicsFrom } from '../base/index.ts';
+import {
+  bytesText,
+  LISTENER_KINDS,
+  topicStyleIn,
+  virtualHostIssue,
+  virtualTopicsFrom,
+} from '../base/index.ts';
 import { checkForwards, forwardWarnings } from '../features/forwards/options.ts';
 import { checkRepositories, checkSwaps } from '../features/repositories/options.ts';
 import { checkAddresses, checkRegistry, checkServices } from '../features/services/options.ts';
@@ -37,6 +43,7 @@ export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
     repositoryIssues,
     forwardIssues,
     queueIssues,
+    virtualHostIssues,
   ].flatMap((check) => check(source));
 
 /** Returns null if one of the sections is invalid. The check of the whole profile reports that. */
@@ -187,6 +194,14 @@ function accessIssues(source: ProfileSource): ProfileIssue[] {
   return values === null
     ? []
     : checkCertificateUsers(values.access).map((found) => valueIssue(source, found));
+}
+
+function virtualHostIssues(source: ProfileSource): ProfileIssue[] {
+  const names = parsed(source, ['amqp'])?.amqp.virtualHosts ?? [];
+  return names.flatMap((found, n) => {
+    const wanted = virtualHostIssue(found, names.slice(0, n));
+    return wanted === null ? [] : [valueIssue(source, { path: ['amqp', 'virtualHosts'], found, wanted })];
+  });
 }
 
 function queueIssues(source: ProfileSource): ProfileIssue[] {

@@ -104,3 +104,11 @@ export {
   type UpgradeReport,
 } from './store.ts';
 export { triggerSchema, type TriggerStatus, type AlertResult, type Mute } from './triggers.ts';
+export {
+  argumentsSchema,
+  bindingSchema,
+  declarationsSchema,
+  exchangeSchema,
+  queueDeclarationSchema,
+  type DeclarationLists,
+} from './exchanges.ts';

@@ -7,7 +7,11 @@ type Fact = readonly [name: string, value: string];
 
 /** Leaves out the payload, and facts that the message doesn't have. Each value is one line of visible text. */
 export function messageFacts(view: MessageView): Fact[] {
-  const facts = view.jms === undefined ? mqttFacts(view) : jmsFacts(view, view.jms);
+  const facts: OptionalFact[] = [
+    ['exchange', view.publication?.exchange ?? null],
+    ['routing key', view.publication?.key || null],
+    ...(view.jms === undefined ? mqttFacts(view) : jmsFacts(view, view.jms)),
+  ];
   return facts.flatMap(([name, value]) => (value === null ? [] : [[name, visibleText(value)] as const]));
 }
 

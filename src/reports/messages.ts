@@ -13,6 +13,10 @@ export const messageSchema = z.object({
     .literal('amqp')
     .optional()
     .describe('Absent for MQTT. Payload and properties are shown as MQTT clients get them.'),
+  publication: z
+    .object({ exchange: z.string(), key: z.string() })
+    .optional()
+    .describe('The exchange and the routing key, if it has come through an exchange.'),
   deliverAt: timestamp.optional().describe('End of its delivery delay, if it has one.'),
   jms: z
     .object({

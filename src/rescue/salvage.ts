@@ -4,7 +4,7 @@
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
 import { dirname, join } from 'node:path';
-import { DamageError } from '../base/index.ts';
+import { shownAddress, DamageError } from '../base/index.ts';
 import { isInternalAddress, topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart, type Epoch, type Seq } from '../core/pair/index.ts';
 import { claimIdIn, endOf, sharedEpochs, type TailEvidence } from '../core/replication/index.ts';
@@ -111,7 +111,7 @@ export async function salvageMessages(
 }
 
 export const matchesTopicFilter = ({ content }: SalvagedMessage, filter: string): boolean =>
-  topicMatches(filter, content.address);
+  topicMatches(filter, shownAddress(content.address));
 
 export const isLaterOp = (a: OpId, b: OpId): boolean =>
   a.seq > b.seq || (a.seq === b.seq && a.index > b.index);

@@ -93,6 +93,22 @@ export const queueApiErrors = {
     `client ${clientId} is not connected and has no session; \`lockstep clients list --all\` shows all clients`,
 } as const;
 
+export const exchangeErrors = {
+  LS_EXCHANGE_UNKNOWN: (name: string) =>
+    `there is no exchange ${JSON.stringify(name.slice(0, 400))}; \`lockstep exchange list\` shows all exchanges`,
+  LS_EXCHANGE_EXISTS: (name: string, term: string, current: string | boolean | null) =>
+    `the exchange ${JSON.stringify(name)} already exists, and its ${term} is ${current ?? 'none'}. To change that, delete it first`,
+  LS_EXCHANGE_NO_BINDING: (source: string) =>
+    `the exchange ${JSON.stringify(source.slice(0, 400))} has no binding with this target, this key and these arguments; \`lockstep exchange show\` lists its bindings`,
+  LS_EXCHANGE_INVALID: (why: string) => why,
+  LS_EXCHANGE_LIMIT: (why: string) => `it was not created: ${why}`,
+} as const;
+
+export const upgradeApiErrors = {
+  LS_STORE_UPGRADING: (what: string) =>
+    `nothing was changed, because the last release can't read ${what}. Finish the upgrade first; see docs/operate/upgrade.md`,
+} as const;
+
 export const transactionErrors = {
   LS_XA_DECISION: (state: string) =>
     `the XA branch is ${state}. Only a prepared one can be decided, and only a decided one forgotten. See \`lockstep transaction list\``,

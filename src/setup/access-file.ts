@@ -3,7 +3,7 @@
  * `lockstep import` generates one.
  *
  *     users:
- *       ann: her password             # or hashed by Mosquitto: $7$…
+ *       ann: her password             # or hashed by Mosquitto or RabbitMQ: $7$…, $rabbitmq-sha256$…
  *       press-3:                      # no password: identified by a certificate
  *     groups:
  *       Order Desk: [ann, press-3]
@@ -15,10 +15,13 @@ import { isFamily, LIMITS, shellQuote, shellSplit, text, typedTextIssue } from '
 import {
   DIRECTORY_PREFIX,
   groupNameIssue,
+  RABBITMQ_ALGORITHMS,
+  RABBITMQ_SALT_BYTES,
   userNameIssue,
   ruleIssue,
   ruleArguments,
   type Membership,
+  type PasswordRecord,
   type Rule,
 } from '../core/access/index.ts';
 import { coerceValue, parseYaml, type Profile } from '../profile/index.ts';
@@ -26,7 +29,7 @@ import { setupErrors, SetupError } from './errors.ts';
 
 export type NewUser = Readonly<{
   name: string;
-  /** A password, plain or hashed by Mosquitto; null if the user can't log in with one. */
+  /** A password, plain or hashed by Mosquitto or RabbitMQ; null if the user can't log in with one. */
   password: string | null;
 }>;
 
@@ -35,6 +38,21 @@ export type AccessFile = Readonly<{
   rules: readonly Rule[];
   members?: readonly Membership[];
 }>;
+
+/** `hash`: salt and hash in base64, as RabbitMQ exports them. */
+export const rabbitMqPassword = (algorithm: string, hash: string): string => `$rabbitmq-${algorithm}$${hash}`;
+
+/** The reverse of `rabbitMqPassword`. Returns null for any other password. */
+export function rabbitMqRecordIn(password: string): PasswordRecord | null {
+  const algorithm = RABBITMQ_ALGORITHMS.find((one) => password.startsWith(rabbitMqPassword(one, '')));
+  if (algorithm === undefined) return null;
+  const bytes = Buffer.from(password.slice(rabbitMqPassword(algorithm, '').length), 'base64');
+  return {
+    algorithm,
+    salt: bytes.subarray(0, RABBITMQ_SALT_BYTES),
+    hash: bytes.subarray(RABBITMQ_SALT_BYTES),
+  };
+}
 
 export function accessText({ users, rules, members = [] }: AccessFile, head: readonly string[]): string {
   const groups = new Map<string, string[]>();

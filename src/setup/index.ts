@@ -4,6 +4,7 @@
  */
 export {
   parseAccessFile,
+  rabbitMqRecordIn,
   checkAccessLimits,
   checkMembers,
   type AccessFile,
@@ -49,6 +50,7 @@ export type { ImportedBroker } from './imported.ts';
 export { importedProfileText } from './imported-profile.ts';
 export { importActiveMq } from './activemq/index.ts';
 export { importMosquittoConf } from './mosquitto/index.ts';
+export { importRabbitMq } from './rabbitmq/index.ts';
 export { FLAGS, questions, type Answers, type Flag, type InitQuestion } from './questions.ts';
 export { parsePasted, WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';
 export { hasProfileVariables, newSecrets, witnessPairFrom, writeProfilesFrom } from './container.ts';

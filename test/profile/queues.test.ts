@@ -153,3 +153,23 @@ test.each([
 ])('%s is refused', async (section, why) => {
   expect(await faults(`{}\n${section}`)).toEqual([expect.stringContaining(why)]);
 });
+
+test.for([
+  ['[billing, /billing]', 'billing already has the prefix billing/'],
+  ['[temp]', 'own queues start with temp/'],
+  ['[/forward]', 'own queues start with forward/'],
+  ['[/]', 'always exists'],
+  ['[' + 'ü'.repeat(21) + ']', 'at most 40 bytes'],
+])('the virtual hosts %s are refused', async ([hosts, why]) => {
+  expect(await faults('{}\namqp: { virtualHosts: ' + hosts + ' }')).toEqual([expect.stringContaining(why)]);
+});
+
+test('a dead-letter exchange has the name that operators see', async () => {
+  expect(await faults('{ a: { deadLetterExchange: billing/a/b } }')).toEqual([
+    expect.stringContaining('billing/a%2Fb'),
+  ]);
+  expect(parseQueue('a', { deadLetterExchange: 'a#b' })).toEqual({
+    errors: [expect.stringContaining('a%23b')],
+  });
+  expect(parseQueue('a', { deadLetterExchange: 'billing/amq.default' })).toHaveProperty('options');
+});

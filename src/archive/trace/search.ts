@@ -1,4 +1,5 @@
 /** Finds messages in the timelines, by the index or by reading entries, and says what the archive can't know about them. */
+import { shownAddress } from '../../base/index.ts';
 import {
   decodeOps,
   GeneratedHeaders,
@@ -197,7 +198,7 @@ class TimelineSearch {
           (values[n] ?? null) === null ? [] : [[name, values[n] ?? '']],
         ),
       ),
-      address: message?.address ?? null,
+      address: message ? shownAddress(message.address) : null,
       bytes: message?.bytes ?? null,
       body: withBody && message ? toMqtt(message.content).payload : undefined,
       events: events.map((event) => (isAbandoned(event) ? { ...event, isAbandoned: true } : event)),

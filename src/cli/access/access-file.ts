@@ -10,6 +10,7 @@ import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile, profileOptions } from '../../profile/index.ts';
 import {
   parseAccessFile,
+  rabbitMqRecordIn,
   checkAccessLimits,
   checkMembers,
   setupErrors,
@@ -195,6 +196,8 @@ type Credential = Extract<AccessChange, { type: 'addUser' }>['credential'];
 
 async function credentialOf({ password }: NewUser): Promise<Credential> {
   if (password === null) return { password: null, scram: null };
+  const imported = rabbitMqRecordIn(password);
+  if (imported !== null) return { password: imported, scram: null };
   const [, iterations = '0', salt, hash] = /^\$(?:6|7\$(\d+))\$([^$]+)\$([^$]+)$/.exec(password) ?? [];
   if (salt === undefined || hash === undefined)
     return credentialFrom({ password, isGenerated: false, scramIterations: null });

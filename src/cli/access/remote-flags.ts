@@ -48,6 +48,7 @@ const API_COMMANDS = [
   ...['status', 'problems', 'web', 'log', 'rates', 'report', 'doctor', 'wait', 'backup', 'store'],
   ...[
     'queue',
+    'exchange',
     'transaction',
     'move',
     'forward',

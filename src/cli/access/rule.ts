@@ -67,7 +67,7 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
     )
     .argument(
       '<filter>',
-      "topic filter, '$queue/NAME', or a family of queues with their dead letters, such as 'queues#HR.*'; 'activemq-queues#HR.>' has ActiveMQ's wildcards; %u stands for the user name, %c for the client ID",
+      "topic filter, '$queue/NAME', or a family of queues with their dead letters, such as 'queues#HR.*'; 'activemq-queues#HR.>' has ActiveMQ's wildcards; 'exchanges#HR.*' is a family of exchanges; %u stands for the user name, %c for the client ID",
     )
     .option('--yes', YES_TO_EFFECTS, false)
     .option('--group', '<who> is a group of local users or of the directory: its name, or its whole DN')

@@ -1,6 +1,7 @@
 /** The text of a trace. Clients choose most of its words, so each line is made safe for a terminal. */
 import type { TracedMessage, TraceReport } from '../../archive/index.ts';
 import {
+  EXCHANGES,
   bytesText,
   dateText,
   payloadText,
@@ -68,6 +69,11 @@ function* limits({ from, until, isRunning, gaps, notIndexed, excluded }: TraceRe
   yield NOT_RECORDED;
 }
 
+function destinationText(address: string): string {
+  if (address.startsWith(EXCHANGES)) return `exchange ${address.slice(EXCHANGES.length)}`;
+  return address.startsWith(QUEUES) ? `queue ${address.slice(QUEUES.length)}` : `topic ${address}`;
+}
+
 function heading(
   { timeline, messageId, correlationId, properties, address, bytes }: TracedMessage,
   hasTimelines: boolean,
@@ -78,7 +84,7 @@ function heading(
     `Message ${messageId ?? 'without an ID'}`,
     ...(correlationId === null ? [] : [`correlation ID ${correlationId}`]),
     ...Object.entries(properties).map(([name, value]) => `${name} ${value}`),
-    `${bytesText(bytes ?? 0)} to ${address.startsWith(QUEUES) ? `queue ${address.slice(QUEUES.length)}` : `topic ${address}`}`,
+    `${bytesText(bytes ?? 0)} to ${destinationText(address)}`,
   ];
   return facts.join(', ') + suffix;
 }

@@ -157,7 +157,12 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
 }
 
 async function remove(name: string, flags: QueueFlags): Promise<void> {
-  const page = await fetchQueues(flags);
+  const page = await fetchQueues(flags, name, { only: 'yes' });
+  const bound = page.details?.bound?.total ?? 0;
+  const bindings =
+    bound === 0
+      ? ''
+      : ` It has ${countWithNoun(bound, 'binding')}, which a new queue of this name would not have.`;
   const row = rowIn(page, name);
   if (row === null) return;
   // The server refuses to remove a queue of the profile.
@@ -165,7 +170,7 @@ async function remove(name: string, flags: QueueFlags): Promise<void> {
   if (isRemovable)
     await confirm(
       flags,
-      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetterQueue === deadLetterQueueOf(name) ? 0 : row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.`,
+      `This deletes the queue ${quoteClientId(name)} with ${countWithNoun(row.deadLetterQueue === name ? 0 : row.messages, 'message')} and ${countWithNoun(row.deadLetterQueue === deadLetterQueueOf(name) ? 0 : row.deadLetters, 'dead letter')}. Messages that arrive meanwhile are deleted too.${bindings}`,
       'deleting it',
     );
   const report = await sendCommand(flags, { type: 'delete', name });

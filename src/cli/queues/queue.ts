@@ -19,6 +19,7 @@ import { ownServerCommand } from '../target-options.ts';
 import { reportMissingNumbers } from '../terminal/message-numbers.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
+import { declarationLines } from './exchange-lines.ts';
 import { withChoice, type ChoiceFlags } from './message-choice.ts';
 import { addDefineCommands, addDeleteCommands, addPauseCommands } from './queue-changes.ts';
 import { addFileCommands } from './queue-files.ts';
@@ -183,6 +184,7 @@ function detailLines(details: Details, { deadLetters, origin, name }: Row): stri
   return [
     `origin       ${queueOriginText({ name, origin }) ?? 'the profile'}`,
     ...from.map((filter) => `topics       ${quoteClientId(filter)}`),
+    ...declarationLines(details),
     ...settingLines(details),
     ...readers.map(({ clientId }) => `consumer     ${quoteClientId(clientId)}, not connected`),
     ...details.deadLetters.map((letter) => `dead letter  ${deadLetterLine(letter)}`),

@@ -2,7 +2,7 @@
  * Publishes messages that were set aside, after counting them and asking for confirmation. The active server
  * remembers which ones it has published; see server/api/salvage.ts.
  */
-import { bytesText, pluralText } from '../../base/index.ts';
+import { shownAddress, bytesText, pluralText } from '../../base/index.ts';
 import { isLaterOp, type SalvagedMessage, type SalvageSummary } from '../../rescue/index.ts';
 import { sendToActive, readFromActive, type Servers } from '../access/active-server.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
@@ -103,7 +103,11 @@ export async function republishSalvaged(
     console.log(
       `${pluralText(sender.duplicates, 'duplicate was', 'duplicates were')} left out, which clients had already sent again`,
     );
-  if (sender.refused === 0) return isWhole;
+  if (sender.unrouted > 0)
+    console.error(
+      `${pluralText(sender.unrouted, 'message for an exchange has', 'messages for exchanges have')} reached no queue. Create the missing queues and bindings, then run the same command again. To do without them, use lockstep salvage dismiss`,
+    );
+  if (sender.refused === 0) return isWhole && sender.unrouted === 0;
   console.error(
     `${pluralText(sender.refused, 'message was', 'messages were')} refused because a queue is full. Once it has space, run the same command again to send them`,
   );
@@ -144,6 +148,7 @@ class SalvageSender {
   published = 0;
   refused = 0;
   duplicates = 0;
+  unrouted = 0;
 
   constructor(servers: Servers, below: string | null) {
     this.#servers = servers;
@@ -156,7 +161,7 @@ class SalvageSender {
     const { address, payload, qos, isRetained, properties, expiresAt, header } = content;
     this.#messages.push({
       place,
-      topic: this.#below === null ? address : `${this.#below}/${address}`,
+      topic: this.#below === null ? address : `${this.#below}/${shownAddress(address)}`,
       // The reader reuses its buffer.
       payload: Buffer.from(payload),
       properties: Buffer.from(properties),
@@ -195,5 +200,6 @@ class SalvageSender {
     this.published += report.published;
     this.refused += report.refused;
     this.duplicates += report.duplicates ?? 0;
+    this.unrouted += report.unrouted ?? 0;
   }
 }

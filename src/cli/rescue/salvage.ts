@@ -15,7 +15,7 @@ import type { Profile } from '../../profile/index.ts';
 import { nullIfUnavailable, printRefusal, sendToActive } from '../access/active-server.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
+import { shownAddress, bytesText, dateText, pluralText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged, xaCommitLines, type SalvageRequest } from './salvage-send.ts';
@@ -179,7 +179,8 @@ function summaryText({ kind, at }: SalvageItem, { evidence, times, unreadable }:
 class TopicLines {
   readonly #topics = new Map<string, { messages: number; bytes: number }>();
 
-  add({ content: { address, payload } }: SalvagedMessage): void {
+  add({ content }: SalvagedMessage): void {
+    const [address, { payload }] = [shownAddress(content.address), content];
     const { messages, bytes } = this.#topics.get(address) ?? { messages: 0, bytes: 0 };
     this.#topics.set(address, { messages: messages + 1, bytes: bytes + payload.length });
   }
@@ -214,7 +215,7 @@ class MessageLines {
     this.#messages.push({
       after,
       qos,
-      topic: address,
+      topic: shownAddress(address),
       preview: payloadText(payload),
       ...(isInDoubt && { isInDoubt }),
     });

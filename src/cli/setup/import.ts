@@ -18,6 +18,7 @@ import {
   importActiveMq,
   importedProfileText,
   importMosquittoConf,
+  importRabbitMq,
   writeNewFiles,
   type ImportedBroker,
 } from '../../setup/index.ts';
@@ -43,6 +44,33 @@ export function addImportCommand(program: Command): void {
   add('mosquitto', 'a mosquitto.conf', 'path of the file, for example /etc/mosquitto/mosquitto.conf').action(
     fromMosquitto,
   );
+  add(
+    'rabbitmq',
+    'a definitions.json',
+    'path of the file that rabbitmqctl export_definitions has written',
+  ).action(fromRabbitMq);
+}
+
+async function fromRabbitMq(conf: string, options: ImportOptions): Promise<void> {
+  const profile = await savedProfileOf('primary', { ...options, set: [] });
+  const directory = resolve(options.directory);
+  const { declarations, notes, ...imported } = await importRabbitMq(resolve(conf), profile);
+  const path = join(directory, 'exchanges.json');
+  const lists = Object.entries(declarations).map(
+    ([kind, items]) => `  "${kind}": [${items.map((item) => `\n    ${JSON.stringify(item)}`).join(',')}\n  ]`,
+  );
+  const { exchanges, queues, bindings } = declarations;
+  await writeImport(imported, options, {
+    broker: 'RabbitMQ',
+    conf,
+    files: [{ path, text: `{\n${lists.join(',\n')}\n}\n` }],
+    notes: notes.map(({ where, text }) => `${where}: ${text}`),
+    remarks: ['The definitions have no listeners, certificates, limits or messages.'],
+    lastSteps: [
+      `Then add ${pluralText(exchanges.length, 'exchange')}, ${pluralText(queues.length, 'queue')} and ${pluralText(bindings.length, 'binding')}:`,
+      `  lockstep exchange add ${shellQuote(path)} --profile ${shellQuote(directory)}`,
+    ],
+  });
 }
 
 async function fromActiveMq(conf: string, options: ImportOptions): Promise<void> {
@@ -106,12 +134,13 @@ type Origin = Readonly<{
   files: readonly Readonly<{ path: string; text: string }>[];
   notes: readonly string[];
   remarks: readonly string[];
+  lastSteps?: readonly string[];
 }>;
 
 async function writeImport(
   imported: ImportedBroker,
   options: ImportOptions,
-  { broker, conf, files, notes, remarks }: Origin,
+  { broker, conf, files, notes, remarks, lastSteps = [] }: Origin,
 ): Promise<void> {
   const directory = resolve(options.directory);
   const profiles = await Promise.all(
@@ -138,6 +167,7 @@ async function writeImport(
       `Check the profiles:  lockstep profiles check --profile ${shellQuote(directory)}`,
       'Start both servers with them, then add the users and rules:',
       `  ${add}`,
+      ...lastSteps,
     ].join('\n'),
   );
 }

@@ -4,17 +4,15 @@
  */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 
-export const sha256 = (...parts: readonly Uint8Array[]): Buffer => {
-  const hash = createHash('sha256');
+export const digest = (algorithm: 'sha256' | 'sha512' | 'md5', ...parts: readonly Uint8Array[]): Buffer => {
+  const hash = createHash(algorithm);
   for (const part of parts) hash.update(part);
   return hash.digest();
 };
 
-export const sha512 = (...parts: readonly Uint8Array[]): Buffer => {
-  const hash = createHash('sha512');
-  for (const part of parts) hash.update(part);
-  return hash.digest();
-};
+export const sha256 = (...parts: readonly Uint8Array[]): Buffer => digest('sha256', ...parts);
+
+export const sha512 = (...parts: readonly Uint8Array[]): Buffer => digest('sha512', ...parts);
 
 export const hmacSha256 = (key: Uint8Array, ...parts: readonly (Uint8Array | string)[]): Buffer => {
   const hmac = createHmac('sha256', key);

@@ -15,7 +15,7 @@ export {
   type LoginName,
 } from './directory-names.ts';
 export { isCovered, isOverlap, levelsOf } from './filters.ts';
-export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
+export { hmacSha256, isSameDigest, digest, sha512 } from './hashes.ts';
 export { withoutShare, type AclChecker } from './acl-checker.ts';
 export {
   directoryGroupKeys,
@@ -44,12 +44,16 @@ export {
   GENERATED_SCRYPT_COST,
   HASH_BYTES,
   isMosquitto,
+  isRabbitMq,
+  RABBITMQ_ALGORITHMS,
+  RABBITMQ_HASHES,
+  RABBITMQ_SALT_BYTES,
   ITERATIONS_MIN,
   scryptBytes,
   DEFAULT_SCRYPT_COST,
   DEFAULT_SCRAM_ITERATIONS,
   type Credential,
-  type MosquittoRecord,
+  type PasswordRecord,
   type ScramRecord,
   type ScryptCost,
   type ScryptRecord,

@@ -7,7 +7,7 @@
  * enough that it is not the weaker of the two. A user without records is identified by a certificate. Source:
  * RFC 7914 (scrypt), RFC 5802 §3, RFC 7677 §4.
  */
-import { LIMITS, type ByteReader, type ByteWriter, ownCopy } from '../../base/index.ts';
+import { LIMITS, type ByteReader, type ByteWriter, ownCopy, required } from '../../base/index.ts';
 
 /**
  * The parameters of scrypt. N is 2 to the power of `logN`. It takes 128 × N × r bytes of memory, and p
@@ -25,8 +25,28 @@ export type ScryptRecord = Readonly<{ cost: ScryptCost; salt: Uint8Array; hash: 
  */
 export type MosquittoRecord = Readonly<{ iterations: number; salt: Uint8Array; hash: Uint8Array }>;
 
-export const isMosquitto = (record: ScryptRecord | MosquittoRecord | null): record is MosquittoRecord =>
-  record !== null && !('cost' in record);
+/** In the order of their numbers in a stored credential, with the bytes of a hash. */
+export const RABBITMQ_HASHES = { sha256: 32, sha512: 64, md5: 16 } as const;
+export type RabbitMqAlgorithm = keyof typeof RABBITMQ_HASHES;
+export const RABBITMQ_ALGORITHMS = Object.keys(RABBITMQ_HASHES) as [
+  RabbitMqAlgorithm,
+  ...RabbitMqAlgorithm[],
+]; // Its own keys.
+export const RABBITMQ_SALT_BYTES = 4;
+
+/** A password hashed by RabbitMQ: one hash over salt and password. Since format 8. */
+export type RabbitMqRecord = Readonly<{ algorithm: RabbitMqAlgorithm; salt: Uint8Array; hash: Uint8Array }>;
+
+export type PasswordRecord = ScryptRecord | MosquittoRecord | RabbitMqRecord;
+
+const isScrypt = (record: PasswordRecord | null): record is ScryptRecord =>
+  record !== null && 'cost' in record;
+
+export const isMosquitto = (record: PasswordRecord | null): record is MosquittoRecord =>
+  record !== null && 'iterations' in record;
+
+export const isRabbitMq = (record: PasswordRecord | null): record is RabbitMqRecord =>
+  record !== null && 'algorithm' in record;
 
 /** `storedKey` and `serverKey` have 32 bytes each. Source: RFC 5802 §3. */
 export type ScramRecord = Readonly<{
@@ -38,7 +58,7 @@ export type ScramRecord = Readonly<{
 
 export type Credential = Readonly<{
   /** Null if this user can't log in with a password. */
-  password: ScryptRecord | MosquittoRecord | null;
+  password: PasswordRecord | null;
   /** Null if this user can't use SCRAM. */
   scram: ScramRecord | null;
 }>;
@@ -95,6 +115,10 @@ export function credentialIssue({ password, scram }: Credential): string | null 
       return `an iteration count outside the range 0 to ${MOSQUITTO_ITERATIONS_MAX}`;
     if (salt.length === 0 || salt.length > SALT_BYTES.max || hash.length !== MOSQUITTO_HASH_BYTES)
       return 'a salt or hash of the wrong length';
+  } else if (isRabbitMq(password)) {
+    const { algorithm, salt, hash } = password;
+    if (salt.length !== RABBITMQ_SALT_BYTES || hash.length !== RABBITMQ_HASHES[algorithm])
+      return 'a salt or hash of the wrong length';
   } else if (password !== null) {
     const { cost, salt, hash } = password;
     const { logN, r, p } = cost;
@@ -117,20 +141,22 @@ export function credentialIssue({ password, scram }: Credential): string | null 
 const isSalt = ({ length }: Uint8Array): boolean => length >= SALT_BYTES.min && length <= SALT_BYTES.max;
 
 /**
- * Writes u8 flags (1: password, 2: SCRAM, 4: password hashed by Mosquitto); u8 logN, u8 r, u8 p, salt, hash;
- * u32 iterations, salt, storedKey, serverKey; u32 iterations, salt, hash. Flag 4 belongs to format 2 of
- * journal and store.
+ * Writes u8 flags (1: password, 2: SCRAM, 4: password hashed by Mosquitto, 8: by RabbitMQ); u8 logN, u8 r, u8 p, salt, hash;
+ * u32 iterations, salt, storedKey, serverKey; u32 iterations, salt, hash; u8 algorithm, salt, hash. Flag 4
+ * belongs to format 2 of journal and store, and flag 8 to format 8.
  */
 export function encodeCredential(writer: ByteWriter, { password, scram }: Credential): void {
-  const kind = password === null ? 0 : isMosquitto(password) ? 4 : 1;
+  const kind = password === null ? 0 : isMosquitto(password) ? 4 : isRabbitMq(password) ? 8 : 1;
   writer.u8(kind + (scram === null ? 0 : 2));
-  if (password !== null && !isMosquitto(password)) {
+  if (isScrypt(password)) {
     const { cost, salt, hash } = password;
     writer.u8(cost.logN).u8(cost.r).u8(cost.p).bytes(salt).bytes(hash);
   }
   if (scram !== null)
     writer.u32(scram.iterations).bytes(scram.salt).bytes(scram.storedKey).bytes(scram.serverKey);
   if (isMosquitto(password)) writer.u32(password.iterations).bytes(password.salt).bytes(password.hash);
+  if (isRabbitMq(password))
+    writer.u8(RABBITMQ_ALGORITHMS.indexOf(password.algorithm)).bytes(password.salt).bytes(password.hash);
 }
 
 /** Copies the bytes, because a user outlives the entry or page that it was read from. */
@@ -145,6 +171,10 @@ export function decodeCredential(reader: ByteReader): Credential {
     (flags & 2) === 0
       ? null
       : { iterations: reader.u32(), salt: copy(), storedKey: copy(), serverKey: copy() };
+  if ((flags & 8) !== 0) {
+    const algorithm = required(RABBITMQ_ALGORITHMS[reader.u8()], 'a known hash of RabbitMQ');
+    return { password: { algorithm, salt: copy(), hash: copy() }, scram };
+  }
   if ((flags & 4) === 0) return { password, scram };
   return { password: { iterations: reader.u32(), salt: copy(), hash: copy() }, scram };
 }

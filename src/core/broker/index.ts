@@ -171,8 +171,18 @@ export {
 } from './operations/trail-notes.ts';
 export { Trail } from './operations/trail.ts';
 export { X_MATCH } from './exchanges/binding-index.ts';
+export { routeOf, ROUTE_STEPS_MAX } from './exchanges/exchange-route.ts';
+export { predefinedExchange, predefinedNames } from './exchanges/exchanges.ts';
 export { DEAD_BECAUSE } from './operations/dead-letters.ts';
-export { asQueued, deathsOf, publicationOf, withPublication, type Death } from './operations/publication.ts';
+export {
+  asQueued,
+  deathsOf,
+  publicationOf,
+  storedPublication,
+  withDeaths,
+  withPublication,
+  type Death,
+} from './operations/publication.ts';
 export {
   EXCHANGE_TYPES,
   exchangeDifference,

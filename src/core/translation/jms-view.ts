@@ -1,4 +1,5 @@
 /** Describes a stored AMQP message for operators, as a JMS consumer sees it. Source: docs/clients/amqp.md. */
+import { EXCHANGES, shownAddress } from '../../base/index.ts';
 import {
   AmqpMessage,
   amqpNumber,
@@ -52,13 +53,16 @@ export function jmsViewOf(
     .slice(0, limits.count)
     .map(([name, value]) => ({ name, type: amqpTypeOf(value), value: valueText(value) }))
     .filter(({ name, value }) => (bytes += name.length + value.length) <= limits.bytes);
+  const address = shownAddress(content.address);
   const timestamp = amqpNumber(creationTime) ?? 0;
   return {
     type:
       (sections &&
         unlessMalformed(() => markedType(sections) ?? typeOfBody(sections, amqpText(contentType)))) ??
       'Message',
-    destination: addressText(content.address, { topicNames: 'mqtt', plainAddress: 'queue', topicPrefix: '' }),
+    destination: address.startsWith(EXCHANGES)
+      ? address
+      : addressText(address, { topicNames: 'mqtt', plainAddress: 'queue', topicPrefix: '' }),
     messageId: shown(field('JMSMessageID')),
     correlationId: shown(field('JMSCorrelationID')),
     replyTo: shown(amqpText(replyTo)),

@@ -10,6 +10,7 @@ import {
 } from '../broker/index.ts';
 import { readAmqpMessage, type IncomingTerms } from './from-amqp.ts';
 import { FIELD_BYTES_MAX } from './mqtt-text.ts';
+import { PUBLICATION_KEYS, publicationJson, withPublicationFrom } from './publication-json.ts';
 import { refuseUnknownKeys, sectionsFrom, sectionsJson } from './sections-json.ts';
 import { bufferOf } from './to-amqp.ts';
 import {
@@ -42,7 +43,7 @@ const COMMON_KEYS = [
   'encoded',
 ];
 const KEYS = {
-  amqp: [...SECTION_KEYS, 'durable', 'priority', 'deliverAt', ...COMMON_KEYS],
+  amqp: [...SECTION_KEYS, 'durable', 'priority', 'deliverAt', ...PUBLICATION_KEYS, ...COMMON_KEYS],
   mqtt: [
     'body',
     'qos',
@@ -99,7 +100,12 @@ export function* exportLine(
             correlationData === null ? undefined : bufferOf(correlationData).toString('base64'),
           userProperties: user.length === 0 ? undefined : user.map(({ name, value }) => [name, value]),
         }
-      : { deliverAt: time(header.deliverAt), durable: header.isDurable, priority: header.priority }),
+      : {
+          deliverAt: time(header.deliverAt),
+          durable: header.isDurable,
+          priority: header.priority,
+          ...publicationJson(content),
+        }),
     ...readable,
   });
   if (readable !== null) return yield* [`${line}\n`];
@@ -217,7 +223,7 @@ function contentFrom(json: JsonObject, terms: ImportTerms): MessageContent {
       deliverAt: time('deliverAt'),
     },
     ...common,
-    properties: named.responseTopic === null ? sent.properties : common.properties,
+    properties: withPublicationFrom(named.responseTopic === null ? sent.properties : common.properties, json),
     expiresAt: common.expiresAt ?? sent.expiresAt,
   };
 }

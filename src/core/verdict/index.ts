@@ -53,3 +53,4 @@ export { BEFORE_FORCE_TEXT, BRANCH_STATE_TEXTS, BRANCH_STATES, BRANCH_WARNINGS }
 export { upgradeObstacleText, upgradeRefusalText } from './upgrade-report.ts';
 export { archiveLagMs } from './archive-problems.ts';
 export { offInQuarantine, quarantineText } from './quarantine-report.ts';
+export { declarationText, exchangeNotes, routeText } from './exchange-report.ts';

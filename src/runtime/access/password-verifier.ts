@@ -11,9 +11,10 @@ import {
   hmacSha256,
   isMosquitto,
   isSameDigest,
-  sha512,
+  digest,
   DEFAULT_SCRYPT_COST,
-  type MosquittoRecord,
+  isRabbitMq,
+  type PasswordRecord,
   type ScryptRecord,
   type User,
 } from '../../core/access/index.ts';
@@ -33,14 +34,12 @@ const DECOY_RECORD: ScryptRecord = {
   hash: new Uint8Array(32),
 };
 
-type PasswordRecord = ScryptRecord | MosquittoRecord;
-
 /** Mosquitto's usual 101 iterations take a fifth of a millisecond. */
 const QUICK_ITERATIONS_MAX = 1_000;
 const isQuick = (record: PasswordRecord): boolean =>
   isMosquitto(record)
     ? record.iterations <= QUICK_ITERATIONS_MAX
-    : record.cost.logN < DEFAULT_SCRYPT_COST.logN;
+    : isRabbitMq(record) || record.cost.logN < DEFAULT_SCRYPT_COST.logN;
 
 export type PasswordResult = 'right' | 'wrong' | 'busy';
 
@@ -207,9 +206,10 @@ export class PasswordVerifier {
 
   async #matchesRecord(password: Uint8Array, record: PasswordRecord): Promise<boolean> {
     const { salt, hash } = record;
+    if (isRabbitMq(record)) return isSameDigest(digest(record.algorithm, salt, password), hash);
     if (!isMosquitto(record))
       return isSameDigest(await this.#hashing.scrypt(password, salt, record.cost), hash);
-    if (record.iterations === 0) return isSameDigest(sha512(password, salt), hash);
+    if (record.iterations === 0) return isSameDigest(digest('sha512', password, salt), hash);
     return isSameDigest(await this.#hashing.pbkdf2(password, salt, record.iterations), hash);
   }
 

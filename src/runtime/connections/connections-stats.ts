@@ -10,6 +10,7 @@ export type ConnectionsStats = BrokerStats &
     droppedMessages: number;
     duplicates: number;
     repeats: number;
+    unrouted: number;
     /**
      * Messages from and to clients since this process started, the bytes of their packets, and the number of
      * accepted clients.

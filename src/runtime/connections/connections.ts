@@ -502,6 +502,7 @@ export class Connections {
       droppedMessages: broker.clientDrops.total() + discarded,
       duplicates,
       repeats: this.#traffic.repeats,
+      unrouted: this.#traffic.unrouted,
       clients: this.#countClients().connected,
       connections: this.#table.all.size,
       messagesIn,

@@ -19,6 +19,9 @@ import {
   named,
   QUEUE_SETTINGS,
   queuePatternIssue,
+  routedNameIssue,
+  SHORT_TEXT_BYTES,
+  unescaped,
   seconds,
   size,
   typedTextIssue,
@@ -215,7 +218,23 @@ const DEAD_LETTER_QUEUE = new RegExp(
   'u',
 );
 
-function checkSettings(
+const checkSettings = (path: readonly string[], settings: QueuePatterns[string]): QueueIssue[] => [
+  ...checkDeadLetterQueue(path, settings),
+  ...checkDeadLetterExchange(path, settings),
+];
+
+function checkDeadLetterExchange(
+  path: readonly string[],
+  { deadLetterExchange: name = '', deadLetterRoutingKey: key = '' }: QueuePatterns[string],
+): QueueIssue[] {
+  const wanted = name === '' ? null : routedNameIssue(name);
+  if (wanted !== null) return [{ path: [...path, 'deadLetterExchange'], found: name, wanted }];
+  return Buffer.byteLength(unescaped(key)) > SHORT_TEXT_BYTES
+    ? [{ path: [...path, 'deadLetterRoutingKey'], found: key, wanted: `at most ${SHORT_TEXT_BYTES} bytes` }]
+    : [];
+}
+
+function checkDeadLetterQueue(
   path: readonly string[],
   { deadLetterQueue: found }: QueuePatterns[string],
 ): QueueIssue[] {

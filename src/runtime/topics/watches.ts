@@ -3,7 +3,7 @@
  * so routing doesn't know it. Each has a small buffer, which its reader empties by long polling. When the buffer is
  * full, messages are only counted. Watches exist only on the active server.
  */
-import type { Cancel } from '../../base/index.ts';
+import { shownAddress, type Cancel } from '../../base/index.ts';
 import {
   FilterTree,
   isInternalAddress,
@@ -121,7 +121,7 @@ export class Watches implements BrokerPlugin {
   #onMessage(message: Message, queues: readonly string[]): void {
     if (isInternalAddress(message.address)) return;
     const matched = new Set<Watch>();
-    for (const address of [message.address, ...queues.map(queueAddress)])
+    for (const address of [shownAddress(message.address), ...queues.map(queueAddress)])
       this.#filters.match(address, (watch) => void matched.add(watch));
     for (const watch of matched) {
       if (watch.messages.length >= WATCH_LIMITS.messages || watch.bytes >= WATCH_LIMITS.bytes) {

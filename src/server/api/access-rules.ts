@@ -10,7 +10,7 @@ import { commitExclusive, unconfirmedResult } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
 import { literalWarning } from '../doctor/rule-checks.ts';
 import { ruleAsStored } from './access-groups.ts';
-import { ruleRefusal, ruleSchema, warningOf } from './access.ts';
+import { ruleRefusal, ruleSchema, ruleTooNew, warningOf } from './access.ts';
 import { doneResult, endpoint } from './admin-endpoint.ts';
 import { requireMemory } from './require-memory.ts';
 
@@ -60,7 +60,9 @@ function* checkAll(server: ServerContext, rules: readonly Rule[]): SlicedWork<Ad
         hasRule: (rule) => access.hasRule(rule) || earlier.hasRule(rule),
         familyCountOf: (rule) => access.familyCountOf(rule) + earlier.familyCountOf(rule),
         ruleCount: access.ruleCount + earlier.ruleCount,
-      }) ?? requireMemory(server, { type: 'access', change: adding(stored) });
+      }) ??
+      ruleTooNew(server, stored) ??
+      requireMemory(server, { type: 'access', change: adding(stored) });
     if (refusal !== null) return { ...refusal, why: `${ruleArguments(typed).join(' ')}: ${refusal.why}` };
     if (!access.hasRule(stored)) earlier.apply(adding(stored), { seq: 0, index: 0 });
     additions.push({ typed, stored });

@@ -15,7 +15,15 @@ import {
   type RequestContext,
   type ApiRefusal,
 } from '../../admin/index.ts';
-import { addToTopN, isFamily, LIMITS, turnsOf, unreachable, type SlicedWork } from '../../base/index.ts';
+import {
+  addToTopN,
+  EXCHANGE_FAMILY_PREFIX,
+  isFamily,
+  LIMITS,
+  turnsOf,
+  unreachable,
+  type SlicedWork,
+} from '../../base/index.ts';
 import {
   CLOSING_RULE,
   credentialIssue,
@@ -25,6 +33,8 @@ import {
   userNameIssue,
   ruleIssue,
   isMosquitto,
+  isRabbitMq,
+  RABBITMQ_ALGORITHMS,
   ruleArguments,
   type Rule,
   type AccessOp,
@@ -44,6 +54,7 @@ import type { PlannedAccessChange } from '../preview/index.ts';
 import { refuseUnlessActive, endpoint, refusedResult } from './admin-endpoint.ts';
 import { groupAsStored, joinRefusal, leaveRefusal, ruleAsStored } from './access-groups.ts';
 import { hashIfPlain } from './hash-password.ts';
+import { requireCurrent } from './require-current.ts';
 
 export const ruleSchema = z.strictObject({
   effect: z.enum(['allow', 'deny']),
@@ -52,7 +63,9 @@ export const ruleSchema = z.strictObject({
   action: z.enum(['publish', 'subscribe', 'both']),
   filter: z
     .string()
-    .describe('A topic filter, or a family of queues with their dead letters, such as `queues#HR.*`.'),
+    .describe(
+      'A topic filter, a family of queues with their dead letters such as `queues#HR.*`, or one of exchanges such as `exchanges#HR.*`.',
+    ),
   clientId: z.nullable(z.string()),
 });
 
@@ -142,6 +155,7 @@ const record = z.strictObject({
         hash: bytes,
       }),
       z.strictObject({ iterations: z.int(), salt: bytes, hash: bytes }),
+      z.strictObject({ algorithm: z.enum(RABBITMQ_ALGORITHMS), salt: bytes, hash: bytes }),
     ]),
   ),
   scram: z.nullable(z.strictObject({ iterations: z.int(), salt: bytes, storedKey: bytes, serverKey: bytes })),
@@ -268,7 +282,7 @@ const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
 
 async function applyChange(server: ServerContext, body: Change, mayOpen: boolean): Promise<Report> {
   const { broker, userRemoval, clock, log } = server;
-  const refusal = refusalOf(body, broker.access);
+  const refusal = refusalOf(body, broker.access) ?? changeTooNew(server, body);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
   if (
@@ -377,6 +391,16 @@ function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
   }
 }
 
+function changeTooNew(server: ServerContext, body: Change): ApiRefusal | null {
+  if (body.type === 'addRule') return ruleTooNew(server, body.rule);
+  return 'credential' in body && isRabbitMq(body.credential.password)
+    ? requireCurrent(server, "RabbitMQ's password hashes")
+    : null;
+}
+
+export const ruleTooNew = (server: ServerContext, { filter }: Rule): ApiRefusal | null =>
+  filter.startsWith(EXCHANGE_FAMILY_PREFIX) ? requireCurrent(server, 'rules for exchanges') : null;
+
 export function ruleRefusal(
   rule: Rule,
   state: Pick<AccessState, 'hasRule' | 'familyCountOf' | 'ruleCount'>,
@@ -387,7 +411,7 @@ export function ruleRefusal(
   if (isFamily(rule.filter) && state.familyCountOf(rule) >= LIMITS.familiesPerUser)
     return refusedChange(
       'LS_ACCESS_FULL',
-      `${LIMITS.familiesPerUser} families of queues for one ${rule.isGroup ? 'group' : 'user'}`,
+      `${LIMITS.familiesPerUser} families of queues and exchanges for one ${rule.isGroup ? 'group' : 'user'}`,
     );
   return state.ruleCount >= LIMITS.rules ? refusedChange('LS_ACCESS_FULL', `${LIMITS.rules} rules`) : null;
 }

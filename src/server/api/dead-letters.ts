@@ -1,7 +1,7 @@
 /** Shows dead letters, which are messages that a reader could not process. */
 import * as z from 'zod';
 import { timestamp } from '../../admin/index.ts';
-import { STEP_BYTES, type SlicedWork } from '../../base/index.ts';
+import { shownAddress, STEP_BYTES, type SlicedWork } from '../../base/index.ts';
 import { fromDeadLetter, type Broker } from '../../core/broker/index.ts';
 import { jmsViewOf, toMqtt } from '../../core/translation/index.ts';
 
@@ -48,7 +48,7 @@ export function* listDeadLetters(
     found.push({
       ...(jms && { jms: { type: jms.type, messageId: jms.messageId } }),
       at: letter?.at ?? message.arrivedAt ?? 0,
-      topic: address.slice(0, SHOWN_MAX),
+      topic: shownAddress(address).slice(0, SHOWN_MAX),
       why: letter?.why ?? '',
       payload: Buffer.from(payload.subarray(0, SHOWN_MAX)).toString(),
       bytes: payload.length,

@@ -20,9 +20,10 @@ import { serves } from '../../core/pair/index.ts';
 import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core/verdict/index.ts';
 import type { ServerContext } from '../context.ts';
 import { queueNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
-import { declaredQueueSchema } from '../../reports/index.ts';
+import { declaredQueueSchema, queueDeclarationSchema } from '../../reports/index.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
 import { endpoint } from './admin-endpoint.ts';
+import { bindingPage, bindingPageSchema } from './exchanges.ts';
 import { queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
 import { queueSettingsOf, queueSettingsShape } from './queue-settings.ts';
 import { queueClientsOf, queueClientsSchema } from './queue-clients.ts';
@@ -37,6 +38,11 @@ const details = z.object({
     `The first ${READERS_MAX} clients that have subscribed to the queue.`,
   ),
   deadLetters: listOf(deadLetterSchema).describe(`The oldest ${DEAD_LETTERS_SHOWN_MAX}.`),
+  declaration: z
+    .object(queueDeclarationSchema.shape)
+    .optional()
+    .describe('How an AMQP 0-9-1 client has declared it. Its programs must declare the same.'),
+  bound: bindingPageSchema.optional().describe('The first bindings to it; absent if there are none.'),
 });
 
 export const declaredQueuesEndpoint = endpoint({
@@ -235,8 +241,14 @@ function* detailsOf(
   const found = broker.queues.get(name);
   if (found === null) return null;
   const mayRead = found.settings.readers === 'clients' && mayUse(operator, ['read', deadLetterQueueOf(name)]);
+  const [declaration, bindings] = [
+    found.terms?.declaration,
+    broker.exchanges.bindingsTo({ kind: 'queue', name }),
+  ];
   return {
     ...queueSettingsOf(server, found),
+    ...(declaration && { declaration }),
+    ...(bindings.size > 0 && { bound: yield* bindingPage(bindings) }),
     readers: broker.queues
       .readersOf(name)
       .slice(0, READERS_MAX)

@@ -27,6 +27,8 @@ import { directoryTestEndpoint } from './directory-test.ts';
 import { doctorEndpoint } from './doctor.ts';
 import { drillEndpoint } from './drill.ts';
 import { eventsEndpoint } from './events.ts';
+import { exchangeCommandEndpoint } from './exchange-commands.ts';
+import { bindingsEndpoint, exchangesEndpoint, routeEndpoint } from './exchanges.ts';
 import { forceActiveEndpoint, storeCutEndpoint, storeCutPlanEndpoint } from './force-active.ts';
 import {
   forwardCommandEndpoint,
@@ -102,6 +104,9 @@ export const endpoints = {
   'GET /queues': longestQueuesEndpoint,
   'GET /declared-queues': declaredQueuesEndpoint,
   'GET /queue-history': queueHistoryEndpoint,
+  'GET /exchanges': exchangesEndpoint,
+  'GET /bindings': bindingsEndpoint,
+  'POST /route': routeEndpoint,
   'GET /transactions': transactionsEndpoint,
   'GET /topics': topicsEndpoint,
   'GET /access': accessEndpoint,
@@ -133,6 +138,7 @@ export const endpoints = {
   'POST /access-preview': accessPreviewEndpoint,
   'POST /clients': clientCommandEndpoint,
   'POST /declared-queues': queueCommandEndpoint,
+  'POST /exchanges': exchangeCommandEndpoint,
   'POST /subscriptions': subscriptionEndpoint,
   'POST /transactions': transactionCommandEndpoint,
   'POST /browse': browseEndpoint,

@@ -1,6 +1,6 @@
 /** Describes a message for operators: its facts, its MQTT 5 properties and the start of its payload. */
-import { visibleText } from '../../base/index.ts';
-import { decodeMessageProperties, type MessageContent } from '../../core/broker/index.ts';
+import { shownAddress, visibleText } from '../../base/index.ts';
+import { storedPublication, decodeMessageProperties, type MessageContent } from '../../core/broker/index.ts';
 import { jmsViewOf, toMqtt } from '../../core/translation/index.ts';
 import type { MessageView } from '../../reports/index.ts';
 
@@ -20,12 +20,13 @@ export function messageViewOf(
   toWall = (at: number) => at,
 ): MessageView {
   const { header } = stored;
-  const content = toMqtt(stored);
+  const [content, publication] = [toMqtt(stored), storedPublication(stored)];
   const { address, payload, qos, isRetained, expiresAt, arrivedAt } = content;
   const limits = { count: PROPERTIES_MAX, bytes: Math.max(bytesMax, LISTED_BYTES_MAX) };
   const { correlationData, ...properties } = decodeMessageProperties(content.properties, limits);
   return {
-    topic: address,
+    topic: shownAddress(address),
+    ...(publication && { publication }),
     at: arrivedAt === undefined ? null : toWall(arrivedAt),
     bytes: payload.length,
     qos,

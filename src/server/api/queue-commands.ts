@@ -5,7 +5,15 @@
 import { requireMemory } from './require-memory.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiRefusal, QueueUse } from '../../admin/index.ts';
-import { BACKOFF_KEYS, LIMITS, required, shellQuote, topicStyleIn } from '../../base/index.ts';
+import {
+  argumentOf,
+  BACKOFF_KEYS,
+  FORMAT_8_KEYS,
+  LIMITS,
+  required,
+  shellQuote,
+  topicStyleIn,
+} from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isSameQueue,
@@ -42,6 +50,7 @@ import {
   type QueueCommand,
   type QueueResult,
 } from './queue-command-schema.ts';
+import { requireCurrent } from './require-current.ts';
 import { refuseIfPrepared } from './transactions.ts';
 
 type Definition = Extract<QueueCommand, { type: 'create' | 'set' }>;
@@ -207,6 +216,9 @@ async function define(server: ServerContext, body: Definition): Promise<QueueRes
 const SUBSCRIPTION_ADVICE =
   'a durable subscription takes its settings from the profile. Add its name or a pattern to queueSettings, and run `lockstep apply`';
 
+const SHORT_LIVED_ADVICE =
+  'a queue that ends by itself takes its settings from its arguments and the profile. Add its name or a pattern to queueSettings, and run `lockstep apply`';
+
 type Plan = Readonly<{ queue: DeclaredQueue; isAdopting: boolean; warnings: readonly string[] }>;
 
 function planOf(
@@ -218,7 +230,17 @@ function planOf(
   if (type === 'set' && found === null) return unknown(name);
   if (found?.origin === 'subscription')
     return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS([SUBSCRIPTION_ADVICE]));
-  const previous = type === 'set' ? found : null;
+  const declaration = found?.terms?.declaration;
+  if (
+    declaration &&
+    (declaration.isAutoDelete || argumentOf(declaration.arguments, 'x-expires') !== undefined)
+  )
+    return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS([SHORT_LIVED_ADVICE]));
+  const newKey = FORMAT_8_KEYS.find((key) => settings[key] !== undefined);
+  const tooNew = newKey && requireCurrent(server, `queues with ${newKey}`);
+  if (tooNew) return tooNew;
+  // The programs that have declared it rely on its arguments, and must be able to declare it again.
+  const previous = type === 'set' || declaration !== undefined ? found : null;
   const own = Object.entries(previous === null ? {} : server.resolver.ownOf(previous));
   const kept = Object.fromEntries(own.filter(([key]) => !reset.some((one) => one === key)));
   const parsed = parseQueue(
@@ -235,7 +257,8 @@ function planOf(
   if ('errors' in parsed)
     return refusedResult('LS_QUEUE_SETTINGS', queueApiErrors.LS_QUEUE_SETTINGS(parsed.errors));
   const typed = required(queuesFrom({ [name]: parsed.options })[0], 'the queue of these options');
-  const queue = server.resolver.resolve({ ...typed, origin: 'operator' });
+  const terms = { ...typed.terms, ...(declaration && { declaration }) };
+  const queue = server.resolver.resolve({ ...typed, terms, origin: 'operator' });
   const warnings = [...parsed.warnings];
   if (queue.terms?.redelivery === undefined && BACKOFF_KEYS.some((key) => settings[key] !== undefined))
     warnings.push('the settings for redelivery have no effect while redeliveryDelay is 0');

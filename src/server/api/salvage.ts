@@ -3,7 +3,7 @@
  * journal entry with the messages, so it is correct after any interruption and on either server.
  */
 import * as z from 'zod';
-import { sourceQueueOf, pluralText } from '../../base/index.ts';
+import { isRoutedAddress, sourceQueueOf, pluralText } from '../../base/index.ts';
 import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
 import {
   DEAD_LETTER_SETTINGS,
@@ -20,6 +20,7 @@ import { withCommitTimeout } from '../commit-timeout.ts';
 import { salvageErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, recordCommand, refusedResult } from './admin-endpoint.ts';
+import { requireCurrent } from './require-current.ts';
 
 /** Maximum number of refused messages in the stored progress, which must stay short. */
 const MISSED_MAX = 2_000;
@@ -111,6 +112,12 @@ const responseSchema = resultSchema({
     .number()
     .optional()
     .describe('Messages that the pair already had; absent if there were none.'),
+  unrouted: z
+    .number()
+    .optional()
+    .describe(
+      'Messages for an exchange that have reached no queue. Like refused ones, they can be sent again.',
+    ),
 });
 
 /** Allows for payloads in base64 and for the text around them. */
@@ -157,9 +164,14 @@ async function published(
   { claimId, messages }: z.infer<typeof requestSchema>,
 ): Promise<z.infer<typeof responseSchema>> {
   const { replication, metadata } = server;
-  const invalid = messages.find(({ topic }) => !isTopic(topic) && topic !== DELAYED_ADDRESS);
+  const invalid = messages.find(
+    ({ topic }) => !isTopic(topic) && !isRouted(topic) && topic !== DELAYED_ADDRESS,
+  );
   if (invalid !== undefined)
     return refusedResult('LS_SALVAGE_TOPIC', salvageErrors.LS_SALVAGE_TOPIC(JSON.stringify(invalid.topic)));
+  const tooNew =
+    messages.some(({ topic }) => isRouted(topic)) && requireCurrent(server, 'messages for exchanges');
+  if (tooNew) return tooNew;
   if (replication.pipeline.isDiskFull())
     return refusedResult('LS_SALVAGE_ROOM', salvageErrors.LS_SALVAGE_ROOM());
   const progress = readProgress(metadata, claimId);
@@ -180,7 +192,9 @@ async function published(
   const ops = wanted.map((one) => opOf(one, server));
   const outcomes = ops.length === 0 ? [] : await commit(server, [...ops, progressOp(now)]);
   if (outcomes === 'unconfirmed') return unconfirmed();
-  const lost = wanted.filter((_, n) => isRefusal(outcomes[n])).map((one) => one.place);
+  const refused = wanted.filter((_, n) => isRefusal(outcomes[n]));
+  const unrouted = wanted.filter(({ topic }, n) => isRoutedAddress(topic) && isUnmatched(outcomes[n]));
+  const lost = [...refused, ...unrouted].map((one) => one.place);
   const duplicates = outcomes.filter((one) => one.type === 'accepted' && one.duplicates > 0).length;
   const skipped = lost.length + duplicates;
   for (const [n, { topic }] of wanted.entries()) {
@@ -196,10 +210,16 @@ async function published(
   return {
     kind: 'done',
     published: wanted.length - skipped,
-    refused: lost.length,
+    refused: refused.length,
+    ...(unrouted.length > 0 && { unrouted: unrouted.length }),
     ...(duplicates > 0 && { duplicates }),
   };
 }
+
+const isUnmatched = (outcome?: OpOutcome): boolean =>
+  outcome?.type === 'published'
+    ? !outcome.isMatched
+    : outcome?.type === 'accepted' && outcome.unrouted !== undefined;
 
 const isRefusal = (outcome?: OpOutcome): boolean =>
   outcome?.type === 'refused' || outcome?.type === 'rejected' || outcome?.type === 'absent';
@@ -277,11 +297,20 @@ const isTopic = (topic: string): boolean =>
   !/[+#\u0000]/.test(topic) &&
   Buffer.byteLength(topic) <= TOPIC_BYTES_MAX;
 
+const isRouted = (topic: string): boolean =>
+  isRoutedAddress(topic) &&
+  /^[^#]+#[^#]+#\P{Cc}*$/u.test(topic) &&
+  Buffer.byteLength(topic) <= TOPIC_BYTES_MAX;
+
 function opOf(one: z.infer<typeof message>, server: ServerContext): Op {
   const { broker, connections } = server;
   const { topic: address, payload, qos, properties, expiresAt, header } = one;
-  const isRetained = one.isRetained && header === undefined;
-  const content = { address, payload, qos, isRetained, properties, expiresAt, header };
+  const isForExchange = isRoutedAddress(address);
+  const isRetained = one.isRetained && header === undefined && !isForExchange;
+  // The `messageTtl` of a queue counts from the arrival.
+  const isTimed = isForExchange || one.queue !== undefined || broker.isRoutedToQueue(address);
+  const arrivedAt = isTimed ? connections.now() : undefined;
+  const content = { address, payload, qos, isRetained, properties, expiresAt, arrivedAt, header };
   // A temporary queue that has ended would refuse a submission each time.
   const hasEnded = dropAccountAt(server, address) !== null && !broker.hasRecipients(address);
   if (one.duplicateId !== undefined && !hasEnded) {

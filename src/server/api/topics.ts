@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { listOf } from '../../admin/index.ts';
 import {
+  EXCHANGES,
   addFlows,
   addToTopN,
   isBusier,
@@ -138,7 +139,8 @@ function* sendersByTopic(
     const protocol = used === null ? undefined : (JMS_PROTOCOLS.find((one) => one === used) ?? 'amqp');
     for (const sent of addresses.all()) {
       yield;
-      if (sent.address.startsWith('$queue/') || !isFound(sent.address)) continue;
+      const isTopic = !sent.address.startsWith('$queue/') && !sent.address.startsWith(EXCHANGES);
+      if (!isTopic || !isFound(sent.address)) continue;
       const flow = sent.meter.read(connections.now());
       const isLeftOut = flow.messagesPerSecond < 1 && byTopic.size >= COLLECTED_MAX;
       if (isLeftOut && !byTopic.has(sent.address)) continue;

@@ -32,8 +32,10 @@ const TABLE: Row[] = [
     LOOK,
     `/status /pair /problems /watch /metrics /events /history /trends /pair-history
     /clients /user-traffic /client-waits /queues /access /services /forwards /triggers
-    /repositories /store /salvage /operators /profile /certificate /transactions /quarantine`,
+    /repositories /store /salvage /operators /profile /certificate /transactions /quarantine
+    /exchanges /bindings`,
   ),
+  ...each('POST', LOOK, '/route'),
   ...each('GET', 'decide', '/topics /store-cut /journal'),
   ...each('POST', 'member run decide', '/registry'),
   ...each(
@@ -49,7 +51,7 @@ const TABLE: Row[] = [
     /retained /retained-deletion /watches /publish /services /forward-queue /repositories
     /store-cut /store-give-up /store-confirm-loss /store-remove-outdated /store-upgrade /quarantine-end /salvage /salvage-decision /backup
     /operators /profile /apply /profile-part /web-link /web-session /subscriptions /transactions /archive
-    /retire /unretire`,
+    /retire /unretire /exchanges`,
   ),
   ...['POST /browse', 'POST /payload'].flatMap((route): Row[] => [
     [route, READ, { source: 'queue', name: 'A.1' }],

@@ -51,7 +51,11 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
   commit(...queuesFrom({ ...queues, ...former }).map((queue): Op => ({ type: 'declareQueue', ...queue })));
   proposals.isImmediate = true;
   proposals.later = (commitOnce) => queueMicrotask(() => proposals.ops.length > 0 && commitOnce());
-  const replication = { pipeline: proposals, replica: { store: { uses: CURRENT_FORMATS } } };
+  const replication = {
+    pipeline: proposals,
+    formats: { isCurrent: true },
+    replica: { store: { uses: CURRENT_FORMATS } },
+  };
   const profile = {
     queues: { ...queues },
     forwards: {},

@@ -36,13 +36,15 @@ const serverProperty = (content: MessageContent, name: string): string | null =>
 export const withPublication = (properties: Uint8Array, { exchange, key }: Publication): Uint8Array =>
   withUserProperties(properties, { [EXCHANGE]: exchange, [KEY]: escapeKey(key) });
 
-/** A message of this queue that remembers none counts as sent to it through the default exchange. */
-export function publicationOf(content: MessageContent, queue: string): Publication {
+/** Returns null if the message has passed no exchange. */
+export function storedPublication(content: MessageContent): Publication | null {
   const exchange = serverProperty(content, EXCHANGE);
-  return exchange === null
-    ? { exchange: prefixIn(queue) + DEFAULT_EXCHANGE, key: writtenName(queue) }
-    : { exchange, key: unescaped(serverProperty(content, KEY) ?? '') };
+  return exchange === null ? null : { exchange, key: unescaped(serverProperty(content, KEY) ?? '') };
 }
+
+/** A message of this queue that remembers none counts as sent to it through the default exchange. */
+export const publicationOf = (content: MessageContent, queue: string): Publication =>
+  storedPublication(content) ?? { exchange: prefixIn(queue) + DEFAULT_EXCHANGE, key: writtenName(queue) };
 
 /** Returns the message as those see it who know no exchanges: as if it had been sent to this queue. */
 export const asQueued = (content: MessageContent, queue: string): MessageContent =>

@@ -8,13 +8,15 @@
  * A message is removed before its reference, and a reference without its message is discarded. So a failure in between
  * repeats nothing. A message without a reference gets a new one, with a position that no destination has.
  */
+import { isRoutedAddress } from '../../../base/index.ts';
 import {
+  asQueued,
+  Message,
   namedActor,
   readMessage,
   type ConsumedMessage,
   type ConsumerOptions,
   type DeclaredQueueView,
-  type Message,
   type Op,
   type OpOutcome,
   type QueueConsumer,
@@ -231,8 +233,11 @@ export class QueueSource {
   #resolve(queued: QueuedMessage): QueuedMessage | null {
     if (!isReference(queued.message)) return queued;
     const unacked = this.#heldFor(queued);
-    const message = unacked?.isQueued === true ? readMessage(unacked.source.queue.get(unacked.number)) : null;
-    if (message === null) return null;
+    const stored = unacked?.isQueued === true ? readMessage(unacked.source.queue.get(unacked.number)) : null;
+    if (stored === null) return null;
+    const message = isRoutedAddress(stored.address)
+      ? new Message(stored.opId, asQueued(stored.content, this.#declared?.name ?? ''))
+      : stored;
     this.#references.set(message, queued.message);
     return { number: queued.number, message, isRetained: false, ids: queued.ids, qos: queued.qos };
   }

@@ -4,6 +4,7 @@
  */
 import { sourceQueueOf, turnsOf, type Clock } from '../../../base/index.ts';
 import {
+  asQueued,
   DEAD_LETTER_FORMS,
   DEAD_LETTER_SETTINGS,
   storedSizeOf,
@@ -60,13 +61,17 @@ export function batchLimit(clock: Clock): (steps: number, bytes: number) => bool
 /** `origin`: the queue that a dead letter belongs to. It never comes from a client. */
 export type MovedMessage = ReturnType<typeof importLine>;
 
-/** Returns a message as it leaves this queue. A dead letter does not expire, and loses the properties of a dead letter. */
+/**
+ * Returns a message as it leaves this queue. A dead letter does not expire, and loses the properties of a dead letter.
+ * A message from an exchange gets the address of its queue, and keeps exchange and key in its properties.
+ */
 export function leaving(
   { queues }: Pick<Broker, 'queues'>,
   queue: string,
-  stored: MessageContent,
+  given: MessageContent,
 ): MovedMessage {
-  const origin = queues.deadLetterQueues.originOf(queue, stored);
+  const origin = queues.deadLetterQueues.originOf(queue, given);
+  const stored = asQueued(given, origin ?? queue);
   if (origin === null && !queues.deadLetterQueues.has(queue))
     return { content: stored, letter: null, origin };
   const { content, letter } = fromDeadLetter(stored);
@@ -98,13 +103,17 @@ export function deadLetterSpace(
     (bytes += more + DEAD_LETTER_BYTES + Buffer.byteLength(name)) <= bounds.bytes;
 }
 
-/** Returns a message as it enters this queue. One that was sent to a topic keeps it. It may pass each forward again. */
+/**
+ * Returns a message as it enters this queue. One that was sent to a topic keeps it. It may pass each forward again. It
+ * keeps its time of arrival, unless `messageTtl` would count from that.
+ */
 export function entering(
   { broker, pairClock }: ConnectionContext,
   name: string,
   { content: given, letter, origin }: MovedMessage,
 ): MessageContent {
-  const content = withStoredHops(given, null);
+  const hasTtl = (broker.queue(name)?.policy.messageTtl ?? 0) > 0;
+  const content = withStoredHops(hasTtl ? { ...given, arrivedAt: pairClock.now() } : given, null);
   const { deadLetterQueues } = broker.queues;
   const cause = { why: letter?.why ?? 'an operator put it here', at: letter?.at || pairClock.now() };
   if (origin !== null && deadLetterQueues.isShared(name))

@@ -1,6 +1,7 @@
 /** Checks a queued message against the conditions of an operator. */
-import { STEP_BYTES } from '../../../base/index.ts';
+import { isDefaultExchange, isRoutedAddress, STEP_BYTES } from '../../../base/index.ts';
 import {
+  storedPublication,
   cachedFieldsOf,
   fromDeadLetter,
   isSelected,
@@ -111,7 +112,10 @@ function hasAnywhere(content: MessageContent, lowerCase: string): boolean {
 /** Leaves out the name of the queue, which all its messages would match. */
 function textsOf(content: MessageContent): (string | null)[] {
   const { address, payload, properties } = toMqtt(fromDeadLetter(content).content);
-  const common = [UTF8.decode(payload), address.startsWith(queueAddress('')) ? null : address];
+  const topic = address.startsWith(queueAddress('')) || isRoutedAddress(address) ? null : address;
+  const publication = storedPublication(content);
+  const route = publication && !isDefaultExchange(publication.exchange) ? Object.values(publication) : [];
+  const common = [UTF8.decode(payload), topic, ...route];
   if (content.header !== undefined) {
     const jms = jmsViewOf(content, ALL);
     return [
