@@ -3,6 +3,7 @@ export const WEB_PAGES = [
   { name: 'now', title: 'Now' },
   { name: 'clients', title: 'Clients' },
   { name: 'queues', title: 'Queues' },
+  { name: 'exchanges', title: 'Exchanges' },
   { name: 'forwards', title: 'Forwards' },
   { name: 'topics', title: 'Topics' },
   { name: 'services', title: 'Services' },

@@ -1,7 +1,7 @@
 /** The rules on the Access page. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { FAMILY_PREFIX, isQueueFamily } from '../../base/index.ts';
+import { EXCHANGE_FAMILY_PREFIX, FAMILY_PREFIX, isFamily } from '../../base/index.ts';
 import type { ResponseTo } from '../responses.ts';
 import { TextField, Select, Card, DataTable, type TableColumn } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
@@ -112,7 +112,8 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
     changed: (report: ResponseTo<'POST /access'>) =>
       added(report.kind === 'done' ? report.warning : undefined),
   });
-  const family = { ...rule, filter: isQueueFamily(rule.filter) ? rule.filter : FAMILY_PREFIX + rule.filter };
+  const family = (prefix: string): Rule =>
+    isFamily(rule.filter) ? rule : { ...rule, filter: prefix + rule.filter };
   const fields = (name: string, subject = 'User, or * for everybody'): JSX.Element => (
     <>
       <TextField name={subject} value={who.value} set={(text) => (who.value = text)} />
@@ -133,12 +134,23 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
           <AccessButton
             label="Add a queue rule …"
             title="Add a rule for a family of queues"
-            {...form(family)}
+            {...form(family(FAMILY_PREFIX))}
           >
             {fields('Queues')}
             <p class="soft">
               A name in which * stands for any text, such as <code>HR.*</code>. The rule also covers their
               dead letters.
+            </p>
+          </AccessButton>
+          <AccessButton
+            label="Add an exchange rule …"
+            title="Add a rule for a family of exchanges"
+            {...form(family(EXCHANGE_FAMILY_PREFIX))}
+          >
+            {fields('Exchanges')}
+            <p class="soft">
+              A name in which * stands for any text, such as <code>billing/*</code>. To subscribe is to bind a
+              queue to them. With both actions, a client can also create and delete them.
             </p>
           </AccessButton>
           <AccessButton
@@ -149,8 +161,8 @@ function AddRule({ added }: Readonly<{ added: (warning: string | undefined) => v
             {fields('Topics or queues', 'Group')}
             <p class="soft">
               A topic filter, a queue such as <code>$queue/orders</code>, or a family such as{' '}
-              <code>queues#HR.*</code>. The rule applies to the group's local users and to its accounts in the
-              directory.
+              <code>queues#HR.*</code> or <code>exchanges#HR.*</code>. The rule applies to the group's local
+              users and to its accounts in the directory.
             </p>
           </AccessButton>
         </>

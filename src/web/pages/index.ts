@@ -4,6 +4,7 @@ import type { PageName } from '../menu.ts';
 import { AccessPage } from './access.tsx';
 import { AlertsPage } from './alerts.tsx';
 import { ClientsPage } from './clients.tsx';
+import { ExchangesPage } from './exchanges.tsx';
 import { ForwardsPage } from './forwards.tsx';
 import { HistoryPage } from './history.tsx';
 import { QueuesPage } from './queues.tsx';
@@ -14,6 +15,7 @@ import { TopicsPage } from './topics.tsx';
 export const OTHER_PAGES: Readonly<Record<Exclude<PageName, 'now' | 'manual'>, () => JSX.Element>> = {
   clients: ClientsPage,
   queues: QueuesPage,
+  exchanges: ExchangesPage,
   forwards: ForwardsPage,
   topics: TopicsPage,
   services: ServicesPage,

@@ -7,6 +7,7 @@ import { queuesIn, type QueueRow } from '../../named-queues.tsx';
 import { whyForbidden } from '../../session.ts';
 import { activeServer, type PairResponse } from '../../state.ts';
 import { usePolling } from '../../use-polling.ts';
+import { BindingsCard } from '../exchanges/bindings-card.tsx';
 import {
   DeadLettersCard,
   FailoverNote,
@@ -95,7 +96,7 @@ function ExistingQueue({
               <SendButton name={name} outcome={outcome} changed={changed} />
             )}
             <AlertButton queue={name} outcome={outcome} />
-            {(origin !== 'operator' && origin !== 'automatic') || details === null ? null : (
+            {origin === 'profile' || origin === 'subscription' || details === null ? null : (
               <ChangeButton queue={queue} details={details} outcome={outcome} changed={refresh} />
             )}
             <PurgeButton queue={queue} outcome={outcome} changed={changed} />
@@ -136,6 +137,15 @@ function ExistingQueue({
           >
             <PurgeButton deadLetters queue={queue} outcome={lettersOutcome} changed={changed} />
           </DeadLettersCard>
+          {details?.bound === undefined ? null : (
+            <BindingsCard
+              title="Bindings"
+              end="source"
+              page={details.bound}
+              isStale={isStale}
+              changed={refresh}
+            />
+          )}
           <SettingsCards queue={queue} details={details} />
         </>
       )}

@@ -8,7 +8,7 @@ import {
   visibleText,
   type QueueSettingKey,
 } from '../../../base/index.ts';
-import { queueOriginText } from '../../../core/verdict/index.ts';
+import { declarationText, queueOriginText } from '../../../core/verdict/index.ts';
 import { Card, DataTable, FactList, filterList, type TableColumn } from '../../components/index.ts';
 import { withInstanceHint } from '../../instance-hint.ts';
 import { fillText, type QueueRow } from '../../named-queues.tsx';
@@ -33,6 +33,7 @@ export function SettingsCards({
             ['JMS, AMQP', address('')],
             ['MQTT', address('$queue/')],
             ['collects', filterList(details?.from)],
+            ['declared as', details?.declaration ? visibleText(declarationText(details.declaration)) : null],
             ['origin', originText(queue)],
           ]}
         />
