@@ -145,6 +145,19 @@ test('a message that an operator moves, returns or imports keeps its exchange an
   expect([copy.fields.exchange, copy.properties]).toEqual(['retry', first.properties]);
 });
 
+test('dead letters stay visible after a client has deleted their queue', async () => {
+  const { pair, active, channel, lockstep } = await withEvents();
+  await channel.assertQueue('gone', { deadLetterExchange: 'missing', messageTtl: 1 });
+  channel.sendToQueue('gone', Buffer.from('pump'));
+  const rowOf = async () =>
+    (await pair.client(active).get('/declared-queues', { name: 'gone', only: 'yes' })).queues[0];
+  await expect.poll(rowOf, { timeout: 20_000 }).toMatchObject({ deadLetters: 1 });
+  await channel.deleteQueue('gone');
+  expect(await lockstep('queue list')).toMatch(/^DLQ.gone +1 /m);
+  expect(await lockstep('queue browse DLQ.gone')).toMatch(/^JMSDestination +queue:\/\/gone$/m);
+  expect(await lockstep('queue delete DLQ.gone --yes')).toContain('deleted DLQ.gone with 1 message');
+});
+
 test('the archive traces a message from an exchange, and replays it into one queue', async () => {
   const { pair, active, channel, lockstep } = await withEvents([ARCHIVE_SETTING]);
   const archive = await ArchiveUnderTest.start(pair);

@@ -18,6 +18,8 @@ import {
 } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core/verdict/index.ts';
+import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import { dropAccountOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { queueNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
 import { declaredQueueSchema, queueDeclarationSchema } from '../../reports/index.ts';
@@ -205,12 +207,21 @@ const isShared = (
   (!isDeadLetterQueue(name) ||
     origin === 'operator' ||
     (queues.get(sourceQueueOf(name)) === null &&
-      (origin === 'automatic' || queues.deadLetterQueues.isShared(name))));
+      (origin === 'automatic' || queues.deadLetterQueues.isShared(name) || isLeftBehind(name, queues))));
+
+/** True for dead letters whose queue a client has deleted. They have the origin `profile`, like all that the server starts. */
+const isLeftBehind = (name: string, queues: QueueReportDeps['broker']['queues']): boolean =>
+  isDeadLetterQueue(name) &&
+  queues.get(name)?.origin === 'profile' &&
+  queues.get(sourceQueueOf(name)) === null &&
+  dropAccountOf(name, queues) === null &&
+  !sourceQueueOf(name).startsWith(forwardQueueName(''));
 
 function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
   const found = broker.queues.get(name);
-  const { queue, terms, origin = 'profile' } = found ?? {};
+  const { queue, terms } = found ?? {};
   const isInProfile = Object.hasOwn(profile.queues, name);
+  const origin = isLeftBehind(name, broker.queues) ? 'automatic' : (found?.origin ?? 'profile');
   const { deadLetterQueues } = broker.queues;
   const deadLetterQueue = [name, deadLetterQueues.targetOf(name).name].find((one) =>
     deadLetterQueues.isShared(one),
