@@ -50,6 +50,16 @@ export const exchanges: Bench = {
     await session.alternate([{ name: 'kill -9', measure: killActive }]);
     await withEachPeer(session, async (peer) => {
       const ports = peer.endpoints.map((_, n) => (peer.amqpPort ?? 0) + n);
+      // Its MQTT listener is ready first.
+      await pair.until(
+        'an AMQP listener',
+        () =>
+          open(ports[0] ?? 0).then(
+            ([connection]) => connection.close().then(() => true),
+            () => null,
+          ),
+        60_000,
+      );
       const killFirst = (): Promise<Sample> =>
         peer.run('start').then(() => gapAfter(ports, () => peer.run('kill')));
       if (ports.length > 1) return session.alternate([{ name: `kill -9, ${peer.name}`, measure: killFirst }]);

@@ -124,9 +124,13 @@ function costOfDeadLetters(op: Extract<Op, { type: 'requeue' | 'fail' }>, state:
   };
   const target = found?.declared?.terms?.deadLetterExchange;
   // Without a fixed key, each message has its own route.
-  const copies = target
-    ? ROUTED_STEPS + state.router.recipientCount(routedAddress({ ...target, key: target.key ?? '' }))
-    : 0;
+  const address = target && routedAddress({ ...target, key: target.key ?? '' });
+  const copies =
+    address === undefined
+      ? 0
+      : ROUTED_STEPS +
+        state.router.recipientCount(address) +
+        state.router.routeSteps(address) / SELECTOR_STEPS;
   return op.numbers.reduce((sum, number) => sum + 2 + copies + bytesOf(number) / STEP_BYTES, 0);
 }
 

@@ -46,7 +46,10 @@ export function routeDeadLetter(
     arrivedAt: at,
     properties: withDeaths(withPublication(marked.properties, to), deaths),
   });
-  const queues = router.recipientsFor(message, null).queues.filter(({ name }) => !isCycle(deaths, name));
+  const reached = router.recipientsFor(message, null).queues;
+  const queues = reached.filter(({ name }) => !isCycle(deaths, name));
+  // Each further round of such a cycle would multiply the copies.
+  if (queues.length > 1 && queues.length < reached.length && deaths.length > 1) return false;
   if (queues.length > 0) router.fanOut(message, { sessions: [], queues }, null, 'overfill');
   return queues.length > 0;
 }

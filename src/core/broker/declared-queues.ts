@@ -219,8 +219,9 @@ export class DeclaredQueues {
   endIdle(queue: OpId): 'applied' | 'absent' | 'refused' {
     const found = this.#at(queue);
     if (found === null) return 'absent';
-    if (found.queue.length + (this.get(deadLetterQueueOf(found.name))?.queue.length ?? 0) > 0)
-      return 'refused';
+    // The dead letters of a queue that a client has declared stay when it ends.
+    const letters = found.origin === 'client' ? null : this.get(deadLetterQueueOf(found.name));
+    if (found.queue.length + (letters?.queue.length ?? 0) > 0) return 'refused';
     this.end(found.name);
     return 'applied';
   }

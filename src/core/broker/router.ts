@@ -255,15 +255,17 @@ export class Router {
    * an exchange counts as such.
    */
   selectorStepsFor(content: MessageContent): number {
-    if (isRoutedAddress(content.address))
-      return (
-        (this.#recipientsOf(content.address, null).route?.steps ?? 0) * (SELECTOR_STEPS_MAX / ROUTE_STEPS_MAX)
-      );
+    if (isRoutedAddress(content.address)) return this.routeSteps(content.address);
     if (!this.#registry.mayHaveFilters) return 0;
     const { queues } = this.#recipientsOf(content.address, null);
     return queues.some(hasFilter)
       ? selectorStepsOf(queues, new Message(NO_OP_ID, content), SELECTOR_STEPS_MAX)
       : 0;
+  }
+
+  /** The work of following the bindings from an exchange, in the steps of selectors. */
+  routeSteps(address: string): number {
+    return (this.#recipientsOf(address, null).route?.steps ?? 0) * (SELECTOR_STEPS_MAX / ROUTE_STEPS_MAX);
   }
 
   /** The sessions and queues that would get a message of this address now. */

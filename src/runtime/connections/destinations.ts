@@ -172,6 +172,8 @@ export interface Lifetimes {
   used(name: string): void;
   /** Deletes an auto-delete queue if that was its last consumer. */
   consumerLeft(name: string): void;
+  /** Call this when the server has closed consumers, which then have time to come back. */
+  expectReturn(): void;
   /** Call this if a message would have to wait for this queue. */
   onFull(name: string): void;
 }
@@ -184,7 +186,7 @@ export interface Declarations {
   readonly lifetimes: Lifetimes;
   /** Calls `then` when no change of the queue is pending. An exclusive queue without its connection is deleted first. */
   find(name: string, then: (queue: DeclaredQueueView | null) => void): void;
-  /** Proposes a queue that is missing. `owner`: null unless it is exclusive. */
+  /** Proposes a queue that is missing, or that was created on first use and must now last. `owner`: null unless it is exclusive. */
   create(
     name: string,
     declaration: QueueDeclaration,

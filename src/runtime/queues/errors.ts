@@ -47,6 +47,11 @@ export const destinationRefusals = {
     refusal('notOwner', 'another client has a temporary destination of this name. Use a new connection'),
   managed: () =>
     refusal('notOwner', 'an operator manages this queue. Delete it with `lockstep queue delete`'),
+  hasDeadLetters: () =>
+    refusal(
+      'inUse',
+      'an earlier queue of this name has left dead letters, so it cannot be exclusive. Use another name, or remove them',
+    ),
   hasConsumers: () => refusal('inUse', 'the queue has consumers. Close them first'),
   prepared: () =>
     refusal(

@@ -55,12 +55,15 @@ export class QueueChanges {
     else pending.waiting.push(then);
   }
 
-  define(queue: ClientQueue): void {
+  /** `isAdopting`: the queue exists with another origin. */
+  define(queue: ClientQueue, isAdopting = false): void {
     const { name, origin } = queue;
-    const added = this.#context.broker.queues.get(name) === null ? 1 : 0;
+    const added = this.#context.broker.queues.get(name) === null || isAdopting ? 1 : 0;
     const keys = origin === 'temporary' ? [origin, userKey(queue.terms?.owner?.user ?? null)] : [origin];
     this.#count(keys, added);
-    this.#propose(name, { type: 'defineQueue', ...queue }, () => this.#count(keys, -added));
+    this.#propose(name, { type: 'defineQueue', ...queue, ...(isAdopting && { isAdopting }) }, () =>
+      this.#count(keys, -added),
+    );
     this.#onDefined();
   }
 

@@ -1,6 +1,11 @@
 /** Creates, empties and deletes the queues of AMQP 0-9-1 clients, and changes exchanges and bindings. */
 import { assert, isServerNamed, turnsOf, type QueueDeclaration, type SlicedWork } from '../../base/index.ts';
-import type { DeclaredQueueView, Queue, RoutingChange } from '../../core/broker/index.ts';
+import {
+  deadLetterQueueOf,
+  type DeclaredQueueView,
+  type Queue,
+  type RoutingChange,
+} from '../../core/broker/index.ts';
 import type {
   ConnectionContext,
   Declarations,
@@ -56,18 +61,29 @@ export class QueueDeclarations implements Declarations {
     owner: DestinationOwner | null,
   ): DestinationRefusal | null {
     const { autoQueues, changes, quotas, resolver } = this.#deps;
-    assert(!changes.willExist(name), 'only a missing queue is created');
-    if (!autoQueues.enabled && owner === null && !(isServerNamed(name) && declaration.isAutoDelete))
+    const { queues } = this.#context.broker;
+    const adopted = queues.get(name);
+    assert(adopted?.origin === 'automatic' || !changes.willExist(name), 'only a missing queue is created');
+    // They would end with the connection.
+    if (owner !== null && (queues.get(deadLetterQueueOf(name))?.queue.length ?? 0) > 0)
+      return refusals.hasDeadLetters();
+    if (
+      !autoQueues.enabled &&
+      adopted === null &&
+      owner === null &&
+      !(isServerNamed(name) && declaration.isAutoDelete)
+    )
       return refusals.notCreated();
     const queue = resolver.resolve({
-      ...plainQueue(name),
+      name,
+      settings: (adopted ?? plainQueue(name)).settings,
       origin: owner === null ? 'client' : 'temporary',
       terms: { declaration, owner: owner ?? undefined },
     });
     const refusal =
       (owner === null ? quotas.whyNoMore('client') : quotas.whyNoTemporary(owner.user)) ??
       quotas.whyNoMemory(queue);
-    if (refusal === null) changes.define(queue);
+    if (refusal === null) changes.define(queue, adopted !== null);
     return refusal;
   }
 
@@ -110,10 +126,15 @@ export class QueueDeclarations implements Declarations {
   changeRouting(change: RoutingChange, done: (outcome: RoutingOutcome | DestinationRefusal) => void): void {
     const { broker, propose } = this.#context;
     const pending = this.#pending;
-    const outcome =
-      broker.exchanges.outcomeWithoutEffect(change) ??
-      this.#deps.quotas.whyNoRouting(change, pending[change.type]);
-    if (outcome !== null) return done(outcome);
+    const known = broker.exchanges.outcomeWithoutEffect(change);
+    const outcome = known ?? this.#deps.quotas.whyNoRouting(change, pending[change.type]);
+    // An operation that is not committed yet may end an auto-delete exchange.
+    const mayEnd =
+      known === 'applied' &&
+      change.type === 'declare' &&
+      change.exchange.isAutoDelete &&
+      (!this.#deps.changes.isEmpty || pending.unbind + pending.delete > 0);
+    if (outcome !== null && !mayEnd) return done(outcome);
     pending[change.type] += 1;
     propose({ type: 'changeRouting', change }, ({ type }) => {
       assert(

@@ -30,7 +30,7 @@ export class QueueLifetimes implements Lifetimes {
   readonly #owners = new Map<string, (queue: string) => void>();
   /** Only of queues with `x-expires`. */
   readonly #uses = new Map<string, Use>();
-  /** Until then, the clients of the previous active server may come back. Null while this one is not active. */
+  /** Until then, the clients that this or the previous active server has disconnected may come back. Null while this one is not active. */
   #returnUntil: number | null = null;
 
   constructor(deps: QueueLifetimesDeps, context: ConnectionContext) {
@@ -87,6 +87,10 @@ export class QueueLifetimes implements Lifetimes {
     const queue = this.#context.broker.queues.get(name);
     if (queue?.terms?.hadConsumer === true && !this.#hasConsumers(name) && this.#mayEnd(name))
       this.remove(queue);
+  }
+
+  expectReturn(): void {
+    if (this.isActive) this.#returnUntil = this.#context.clock.now() + RETURN_MS;
   }
 
   onFull(name: string): void {

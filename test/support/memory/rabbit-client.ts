@@ -62,6 +62,7 @@ export class RabbitClient {
   readonly socket: ClientSocket;
   readonly received: Command[] = [];
   isEnded = false;
+  onCommand: ((command: Command) => void) | null = null;
   readonly #pair: AmqpPair;
   #shown = 0;
 
@@ -71,7 +72,10 @@ export class RabbitClient {
     const data = (bytes: Buffer): void => {
       decoder.push(bytes);
       for (let next = decoder.next(); next !== null; next = decoder.next())
-        if (next !== 'heartbeat') this.received.push(next);
+        if (next !== 'heartbeat') {
+          this.received.push(next);
+          this.onCommand?.(next);
+        }
     };
     this.#pair = pair;
     this.socket = pair.serving.port.connect({ data, closed: () => void (this.isEnded = true) }, 'amqp');
@@ -105,9 +109,14 @@ export class RabbitClient {
     for (const method of loginMethods(login)) this.socket.send(methodFrame(0, method));
   }
 
+  framesOf(...methods: readonly MethodDraft[]): Buffer {
+    return Buffer.concat(
+      methods.map((method) => methodFrame(method.name.startsWith('connection') ? 0 : 1, method)),
+    );
+  }
+
   write(...methods: readonly MethodDraft[]): void {
-    for (const method of methods)
-      this.socket.send(methodFrame(method.name.startsWith('connection') ? 0 : 1, method));
+    for (const method of methods) this.socket.send(this.framesOf(method));
   }
 
   publish(to: string, key: string, body: string, values: Parameters<Properties['with']>[0] = {}): void {

@@ -1,5 +1,5 @@
 /** The limits of what programs for RabbitMQ declare, at their defaults. The client is amqplib. */
-import amqplib from 'amqplib';
+import amqplib, { type ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
 import { LIMITS } from '../../../src/base/index.ts';
 import { bodyOf, OK } from './clients.ts';
@@ -11,7 +11,7 @@ export const LONGEST_HOST = 'h'.repeat(LIMITS.virtualHostBytes);
 const LONGEST_NAME = '#'.repeat(255);
 const [QUEUES, EXCHANGES, BINDINGS] = [10_000, 10_000, 100_000];
 
-type Use = (channel: any) => Promise<unknown>;
+type Use = (channel: ConfirmChannel) => Promise<unknown>;
 
 /** Returns `OK`, or the text of the refusal. */
 async function attempt(site: Site, use: Use, channels = 1): Promise<string> {
@@ -26,7 +26,7 @@ async function attempt(site: Site, use: Use, channels = 1): Promise<string> {
 async function fill(
   site: Site,
   count: number,
-  add: (channel: any, n: number) => Promise<unknown>,
+  add: (channel: ConfirmChannel, n: number) => Promise<unknown>,
 ): Promise<void> {
   let next = 0;
   const use: Use = async (channel) => {
@@ -36,7 +36,7 @@ async function fill(
 }
 
 const argumentsOf = (bytes: number) => ({ arguments: { note: 'a'.repeat(bytes - 10) } });
-const send = (channel: any, exchange: string, key: string, options = {}): Promise<void> => {
+const send = (channel: ConfirmChannel, exchange: string, key: string, options = {}): Promise<void> => {
   channel.publish(exchange, key, bodyOf(100), options);
   return channel.waitForConfirms();
 };

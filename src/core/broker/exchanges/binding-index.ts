@@ -8,17 +8,23 @@ export type Headers = ReadonlyMap<string, AmqpValue>;
 
 export const X_MATCH: readonly string[] = ['all', 'any', 'all-with-x', 'any-with-x'];
 
-/** `value`: undefined if the message has no such header. A list or a table is stored as a text with its JSON. */
-const isEqual = (value: AmqpValue | undefined, json: string): boolean =>
-  value !== undefined &&
-  (json === 'null' || valueJson(value) === json || (/^[[{]/.test(json) && value === json));
+/** For each header, the values of arguments that it equals. A list or a table is stored as a text with its JSON. */
+export type HeaderTexts = ReadonlyMap<string, readonly string[]>;
 
-function matchesHeaders(wanted: Arguments, headers: Headers): boolean {
+export const textsOf = (headers: Headers): HeaderTexts =>
+  new Map(
+    Array.from(headers, ([name, value]) => [
+      name,
+      ['null', valueJson(value), ...(typeof value === 'string' && /^[[{]/.test(value) ? [value] : [])],
+    ]),
+  );
+
+function matchesHeaders(wanted: Arguments, headers: HeaderTexts): boolean {
   const mode = textIn(wanted, 'x-match') ?? 'all';
   const compared = wanted.filter(([name]) =>
     mode.endsWith('-x') ? name !== 'x-match' : !name.startsWith('x-'),
   );
-  const matches = ([name, json]: Arguments[number]): boolean => isEqual(headers.get(name), json);
+  const matches = ([name, json]: Arguments[number]): boolean => headers.get(name)?.includes(json) === true;
   return mode.startsWith('any') ? compared.some(matches) : compared.every(matches);
 }
 
@@ -49,7 +55,7 @@ export class BindingIndex {
   }
 
   /** Without `headers`, a headers exchange returns all its bindings. `budget`: as in `TopicPatterns.match`. */
-  match(key: string, headers: Headers | null, budget: { left: number }): Iterable<Binding> {
+  match(key: string, headers: HeaderTexts | null, budget: { left: number }): Iterable<Binding> {
     if (this.#type === 'direct') return this.#byKey.get(key) ?? [];
     if (this.#type === 'topic') return this.#patterns.match(key, budget);
     if (this.#type === 'fanout') return this.all;

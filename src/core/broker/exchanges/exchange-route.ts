@@ -3,7 +3,7 @@ import { isDefaultExchange, queueByKey, type Publication } from '../../../base/i
 import { AmqpMessage, unlessMalformed } from '../../amqp/index.ts';
 import { decodeMessageProperties } from '../operations/message-properties.ts';
 import type { MessageContent } from '../operations/message.ts';
-import type { Headers } from './binding-index.ts';
+import { textsOf, type Headers } from './binding-index.ts';
 import type { Exchanges } from './exchanges.ts';
 
 /** The most exchanges, bindings, arguments and nodes of patterns that one message may visit. */
@@ -25,6 +25,7 @@ export function routeOf(
 ): ExchangeRoute {
   const [queues, reached] = [new Set<string>(), new Set([first])];
   const budget = { left: ROUTE_STEPS_MAX };
+  const texts = headers && textsOf(headers);
   let readsHeaders = false;
   for (const name of reached) {
     if ((budget.left -= 1) < 0) break;
@@ -32,7 +33,7 @@ export function routeOf(
     if (exchange === null) continue;
     if (isDefaultExchange(name)) queues.add(queueByKey({ exchange: name, key }));
     let matches = 0;
-    for (const { target } of exchanges.indexOf(name)?.match(key, headers, budget) ?? []) {
+    for (const { target } of exchanges.indexOf(name)?.match(key, texts, budget) ?? []) {
       (target.kind === 'queue' ? queues : reached).add(target.name);
       matches += 1;
     }

@@ -18,18 +18,27 @@ export const hasFailedTooOften = ({ settings }: DeclaredQueue, failures: number)
 export class FailureReports {
   #failures: (Failure & Readonly<{ numbers: number[] }>)[] = [];
   #size = 0;
+  readonly #hasExchange: () => boolean;
+
+  constructor(hasExchange: () => boolean) {
+    this.#hasExchange = hasExchange;
+  }
 
   /** Number of messages that are reported and not proposed yet. */
   get size(): number {
     return this.#size;
   }
 
-  /** Reports that follow each other and differ only in their numbers share an operation. */
+  /**
+   * Reports that follow each other and differ only in their numbers share an operation. A dead letter for an exchange has its own,
+   * because it may reach very many queues.
+   */
   add(number: number, failure: Failure): void {
     const last = this.#failures.at(-1);
     const { why, isCounted, isFinal, annotations, delayMs } = failure;
     this.#size += 1;
     if (
+      !(isFinal && this.#hasExchange()) &&
       last?.why === why &&
       last.isCounted === isCounted &&
       last.isFinal === isFinal &&

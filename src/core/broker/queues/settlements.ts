@@ -64,7 +64,9 @@ export class Settlements {
   #settled: number[] = [];
   /** Messages of members that have left, with the next to requeue last. */
   #returning: RequeuedDelivery[] = [];
-  readonly #failures = new FailureReports();
+  readonly #failures = new FailureReports(
+    () => this.#group.declared?.terms?.deadLetterExchange !== undefined,
+  );
 
   constructor(group: DispatchedQueue, context: DropContext) {
     this.#group = group;

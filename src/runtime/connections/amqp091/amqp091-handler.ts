@@ -34,6 +34,15 @@ const CHANNEL_BYTES = 4096;
 /** For the frames of a message, in addition to its bytes. */
 const FRAMING_FACTOR = 1.25;
 
+/** What a client takes for done as soon as it has sent it. */
+const UNANSWERED: readonly Method['name'][] = [
+  'basic.publish',
+  'basic.ack',
+  'basic.nack',
+  'basic.reject',
+  'basic.recover-async',
+];
+
 const UPGRADING = refused(
   'CONNECTION_FORCED',
   'the pair accepts AMQP 0-9-1 only when its upgrade is finished. See `lockstep problems`',
@@ -117,7 +126,7 @@ export class Amqp091Handler extends CommandHandler<Command | 'heartbeat'> implem
     if (command === 'heartbeat' || this.#stage === 'closing') return;
     const { channel: number, method } = command;
     // After its close, the server only collects what the client takes for done.
-    if (this.#lastSends.step === 'closed' && method.name !== 'basic.publish' && method.name !== 'basic.ack')
+    if (this.#lastSends.step === 'closed' && !UNANSWERED.includes(method.name))
       return method.name === 'connection.close-ok'
         ? this.#whenStored(() => this.connection.close({ type: 'serverStops' }))
         : undefined;
@@ -306,8 +315,9 @@ export class Amqp091Handler extends CommandHandler<Command | 'heartbeat'> implem
     this.closeLinks('cancelled');
     this.#endOwnership?.();
     this.#whenStored(() => {
+      const why = [...this.#channels.values()].find(({ discarded }) => discarded !== null)?.discarded ?? null;
       this.#flush();
-      this.close(answer, null);
+      this.close(why === null ? answer : this.#closeFrame(why, 'basic.publish'), null);
     });
   }
 

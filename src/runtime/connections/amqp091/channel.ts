@@ -23,6 +23,7 @@ import { QueueMethods } from './queue-methods.ts';
 const notImplemented = (what: string, instead: string): Refusal =>
   withReply('NOT_IMPLEMENTED', unsupported(what, instead));
 
+const REMOVES_BINDINGS: readonly Method['name'][] = ['queue.unbind', 'exchange.unbind', 'exchange.delete'];
 const NOT_TRANSACTED = failedPrecondition('channel is not transactional. Send tx.select first');
 
 export type ChannelEvents = Readonly<{
@@ -42,6 +43,7 @@ export class Channel {
   /** `finishing`: a close waits for the messages before it. `failed`: the server has sent its close, and waits for the answer. */
   #state: 'open' | 'finishing' | 'failed' | 'closed' = 'open';
   #isTransacted = false;
+  #discarded: Refusal | null = null;
 
   constructor(number: number, connection: ConnectionHost, events: ChannelEvents) {
     this.#number = number;
@@ -56,6 +58,11 @@ export class Channel {
     this.#queues = new QueueMethods(host);
     this.#deliveries = new Deliveries(host, this.sends.session, this.#queues);
     this.#publisher = new Publisher(host, this.sends);
+  }
+
+  /** Why a message without a confirm was refused while the channel was finishing; null if none was, or the client knows. */
+  get discarded(): Refusal | null {
+    return this.#state === 'finishing' ? this.#discarded : null;
   }
 
   /** Throws `WireError`. */
@@ -111,6 +118,8 @@ export class Channel {
   #inTurn(method: Method): void {
     const { client, flow } = this.#host;
     const { broker, readQueue } = client.context;
+    // A message that waits for space is routed later, and must still find its bindings.
+    const until = REMOVES_BINDINGS.includes(method.name) ? 'stored' : 'settled';
     flow.afterSends(() => {
       const resume = flow.pause();
       let readOn: (() => void) | null = resume;
@@ -130,7 +139,7 @@ export class Channel {
       else run();
       // A later answer can come in the middle of other work, such as a delivery.
       readOn &&= () => readQueue.defer(resume);
-    });
+    }, until);
   }
 
   /** `release`: reads on before the answer. */
@@ -247,23 +256,33 @@ export class Channel {
       then();
     };
     this.#host.flow.enqueue(this.sends, { bytes: 0, admit: null, done });
+    this.sends.limitWait();
     this.#host.client.afterRead(() => undefined);
   }
 
   #fail(why: Refusal, cause: MethodDraft['name'] | null): void {
+    if (this.#state === 'finishing' && cause === 'basic.publish' && this.#discarded === null) {
+      this.#discarded = why;
+      this.#host.client.report(why);
+    }
     if (this.#state !== 'open') return;
     if (endsConnection(why)) return this.#events.failConnection(why, cause);
     // Programs ask in this way whether a queue or an exchange exists.
     if (why.reason !== 'notFound' || cause === 'basic.publish') this.#host.client.report(why);
     this.#stop('cancelled', false);
-    const close = (): void => {
-      this.#send({ name: 'channel.close', ...closeFor(why), ...idsOf(cause) });
-      if (this.#state === 'finishing') this.#state = 'failed';
-    };
+    const close = (): void =>
+      this.#sendClose(this.#discarded ?? why, this.#discarded ? 'basic.publish' : cause);
     if (this.sends.isEmpty) {
       this.#publisher.flush();
       close();
     } else this.#whenStored(close);
+  }
+
+  #sendClose(why: Refusal, cause: MethodDraft['name'] | null): void {
+    if (this.#state !== 'finishing') return;
+    if (endsConnection(why)) return this.#events.failConnection(why, cause);
+    this.#send({ name: 'channel.close', ...closeFor(why), ...idsOf(cause) });
+    this.#state = 'failed';
   }
 
   #close(): void {
@@ -273,6 +292,7 @@ export class Channel {
     assert(this.#state !== 'closed', 'a closed channel gets no methods');
     if (this.#state === 'open') this.#stop('cancelled', false);
     this.#whenStored(() => {
+      if (this.#discarded !== null) this.#sendClose(this.#discarded, 'basic.publish');
       answer();
       if (this.#state === 'finishing') this.#free();
     });

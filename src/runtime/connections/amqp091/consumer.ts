@@ -82,7 +82,7 @@ export class Consumer extends JmsConsumer {
 
   get(noAck: boolean, answer: Answer): void {
     this.#get = { noAck, answer };
-    this.client.schedule(this);
+    this.wake();
   }
 
   cancel(): void {

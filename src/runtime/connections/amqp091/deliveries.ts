@@ -154,7 +154,8 @@ export class Deliveries implements DeliveryLedger {
   close(end: ConsumerEnd, keepsQueues: boolean): void {
     const { lifetimes } = this.#host.client.context.destinations().declarations;
     for (const consumer of this.#all) consumer.close(end);
-    if (!keepsQueues) for (const { queue } of this.#byTag.values()) lifetimes.consumerLeft(queue);
+    if (keepsQueues) lifetimes.expectReturn();
+    else for (const { queue } of this.#byTag.values()) lifetimes.consumerLeft(queue);
     for (const all of [this.#all, this.#byTag, this.#polling, this.#unsettled]) all.clear();
     this.#replies = null;
   }

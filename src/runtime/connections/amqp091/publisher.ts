@@ -113,9 +113,10 @@ export class Publisher {
         wallTime,
       });
       const admitted = this.#sends.rules.admit(sections, sentAt, terms, route.destination);
+      // Programs retry a message by publishing it again with its headers, so none of them is a duplicate ID.
       return admitted instanceof Refusal
         ? admitted
-        : [{ content: admitted.content, duplicateId: admitted.duplicateId, onUnrouted }];
+        : [{ content: admitted.content, duplicateId: null, onUnrouted }];
     };
     if (transaction !== null) {
       if (isKept) transaction.reserve(size + bytes.length);
@@ -125,7 +126,11 @@ export class Publisher {
     if (number === null) this.#host.onUnconfirmed();
     const done = (why: Refusal | null): void =>
       this.#onOutcome(number, isReply && why?.reason === 'notFound' ? null : why);
-    const mayWait = (full: Rejection): boolean => !this.isRejected(full) || number === null;
+    const mayWait = (full: Rejection): boolean => {
+      // A close waits for this message.
+      if (!this.#host.isOpen()) client.context.clock.soon(() => this.#sends.limitWait());
+      return !this.isRejected(full) || number === null;
+    };
     flow.enqueue(this.#sends, { bytes: size + bytes.length, admit, mayWait, done });
     return null;
   }

@@ -77,7 +77,10 @@ export class QueueMethods {
             ? virtualHost.notFound('queue', name)
             : (this.#whyDifferent(found, method, declaration) ?? this.#declared(name)),
         );
-      if (queue !== null) return compare(queue);
+      // A queue that was created on first use would be deleted when it is idle.
+      const isAdopted =
+        queue?.origin === 'automatic' && this.#whyDifferent(queue, method, declaration) === null;
+      if (queue !== null && !isAdopted) return compare(queue);
       const failure = this.#create(name, method, declaration);
       if (failure !== null) return answer(failure);
       // An operator may have created it first.
@@ -111,7 +114,9 @@ export class QueueMethods {
       virtualHost,
     } = this.#host;
     this.#find(written, answer, (name, queue) => {
-      const denied = addressing.checkQueue(name, 'receive') ?? this.#checkAdmin(name, 'delete');
+      const denied =
+        addressing.checkQueue(name, 'receive') ??
+        this.#checkAdmin(name, 'delete', queue === null || queue.terms?.owner !== undefined);
       if (denied !== null || queue === null) return answer(denied ?? { name: 'queue.delete-ok' });
       const { messages, consumers } = this.#countsOf(name);
       const notEmpty = (): Refusal => failedPrecondition(`${virtualHost.describe('queue', name)} not empty`);
@@ -155,8 +160,8 @@ export class QueueMethods {
     );
   }
 
-  #checkAdmin(name: string, action: 'create' | 'delete'): Refusal | null {
-    return isServerNamed(name) ? null : this.#host.client.addressing.checkAdmin(name, action);
+  #checkAdmin(name: string, action: 'create' | 'delete', isExclusive: boolean): Refusal | null {
+    return isServerNamed(name) && isExclusive ? null : this.#host.client.addressing.checkAdmin(name, action);
   }
 
   #create(
@@ -169,7 +174,8 @@ export class QueueMethods {
     if (written.startsWith('amq.')) return reservedName('queue', written);
     const exchange = textIn(all, 'x-dead-letter-exchange');
     const denied =
-      this.#checkAdmin(name, 'create') ??
+      (isServerNamed(name) && !isExclusive ? client.addressing.checkRule(name, 'receive') : null) ??
+      this.#checkAdmin(name, 'create', isExclusive) ??
       (exchange === undefined
         ? null
         : (client.addressing.checkQueue(name, 'receive') ??

@@ -192,7 +192,7 @@ export class Addressing {
     if (declared?.terms?.declaration !== undefined) {
       if (use === 'receive' && declared.terms.owner !== undefined && !this.#is(declared.terms.owner))
         return NOT_CREATOR;
-      if (isServerNamed(name))
+      if (isServerNamed(name) && (use === 'send' || declared.terms.owner !== undefined))
         return this.checkTemporary(destination, use) ?? (use === 'send' ? null : this.#checkSources(name));
     }
     const { access } = clientAdmission;
@@ -232,16 +232,16 @@ export class Addressing {
   /** Returns null if the client may use this queue of AMQP 0-9-1. If it is missing, the client need not be allowed to create it. */
   checkQueue(name: string, use: AddressUse): Refusal | null {
     const destination = { kind: 'queue', address: QUEUES + name, name } as const;
-    const {
-      broker,
-      clientAdmission: { access },
-    } = this.#context;
-    if (broker.queues.get(name) !== null) return this.check(destination, use);
-    if (isServerNamed(name)) return this.checkTemporary(destination, use);
-    const action = use === 'send' ? 'publish' : 'subscribe';
-    return access[use === 'send' ? 'mayPublish' : 'maySubscribe'](this.#identity, destination.address)
+    if (this.#context.broker.queues.get(name) !== null) return this.check(destination, use);
+    return isServerNamed(name) ? this.checkTemporary(destination, use) : this.checkRule(name, use);
+  }
+
+  /** Returns null if a rule allows the client to use a queue of this name. */
+  checkRule(name: string, use: AddressUse): Refusal | null {
+    const [{ access }, address] = [this.#context.clientAdmission, QUEUES + name];
+    return access[use === 'send' ? 'mayPublish' : 'maySubscribe'](this.#identity, address)
       ? null
-      : refusal('LS_AMQP_DENIED', 'denied', action, destination.address);
+      : refusal('LS_AMQP_DENIED', 'denied', use === 'send' ? 'publish' : 'subscribe', address);
   }
 
   /** Returns null if the client may publish to every queue of the virtual host with this prefix. */

@@ -95,7 +95,18 @@ test('a rule that denies one queue forbids the default exchange for dead letters
   expect(await ann.try(declare('b', { 'x-dead-letter-exchange': '' }))).toBe(DENIED);
 });
 
-test('a queue that the server names needs no rule, but its consumer ends with the right to its exchange', async () => {
+test('a queue that the server names needs a rule unless it is exclusive, except for sending', async () => {
+  const { pair, ann, bob } = await withRules();
+  expect(await bob.try(declare(''))).toBe(DENIED);
+  await ann.call(declare('', {}, { isAutoDelete: true }));
+  const { name: queue } = pair.server.broker.queues.all().find(({ name }) => name.startsWith('amq.gen'));
+  bob.publish('', queue, 'reply');
+  expect(await bob.answers()).toEqual(['basic.ack 1']);
+  for (const name of ['basic.get', 'queue.purge', 'queue.delete'] as const)
+    expect(await bob.try({ name, queue })).toBe(DENIED);
+});
+
+test('an exclusive queue that the server names needs no rule, but its consumer ends with the right to its exchange', async () => {
   const { pair, bob } = await withRules(['subscribe', 'exchanges#shop'], ['publish', 'other']);
   const answers = await bob.call(declare('', {}, { isExclusive: true }), bind('', 'shop'), {
     name: 'basic.consume',
