@@ -93,6 +93,7 @@ export class Scene {
       managedQueue: null,
       forwards: [],
       jms: null,
+      routing: null,
       wasDiskFull: () => false,
     });
     this.publisher = new ScenarioPublisher(
