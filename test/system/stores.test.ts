@@ -26,7 +26,7 @@ test('the last release and the current format have their archives', () => {
 for (const archive of ARCHIVES)
   describe(`the stores of ${archive.release ?? archive.name}`, () => {
     const { name, release, format } = archive;
-    const isShort = archive === ARCHIVES.findLast((one) => one.format === format && one.release !== null);
+    const isShort = archive === ARCHIVES.findLast((one) => one.format === format);
 
     // The killed server replays its journal here too, and must end with the same state.
     test('open whole, and reach the current format', { tags: isShort ? [] : ['long'] }, async () => {

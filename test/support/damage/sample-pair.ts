@@ -1,7 +1,7 @@
 /** A small real pair with every kind of stored thing, and the earlier versions of its files. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import type { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { clientOf, messages, newClient, WILL } from '../../system/stores/contents.ts';
@@ -28,7 +28,7 @@ export class SamplePair {
     this.#random = random;
   }
 
-  /** Adds many sessions, an exchange and a binding to the stores of the latest format, which have the other kinds of data. */
+  /** Adds many sessions to the stores of the latest format, which have the other kinds of data. */
   static async start(random: SimRandom): Promise<SamplePair> {
     const pair = await pairOfStores('format-8', ['store.checkRate=1 GiB']);
     for (const name of SERVERS) {
@@ -46,13 +46,6 @@ export class SamplePair {
     await Promise.all(
       Array.from({ length: DEVICES }, (_, n) => subscribe(`device ${n}`, `devices/${n % 7}`)),
     );
-    for (const [command, ...words] of [
-      ['create', 'events', '--type', 'fanout'],
-      ['bind', 'amq.topic', 'events', '--to-exchange', '--key', 'order.#'],
-    ]) {
-      const result = await pair.run(`exchange ${command} --on`, active, words);
-      expect(result.code, result.output).toBe(0);
-    }
     // Each store records the result in a file.
     for (const name of SERVERS) await pair.client(name).post('/store-check', {});
     return new SamplePair(pair, random);

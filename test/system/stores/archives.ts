@@ -16,6 +16,7 @@ const PARTS = [
   'grants',
   'xa',
   'limits',
+  'routing',
 ] as const;
 type Part = (typeof PARTS)[number];
 
@@ -45,7 +46,7 @@ export const ARCHIVES: readonly Archive[] = [
   { name: '25abd09', release: '0.7.0', format: 6, parts: upTo('grants') },
   { name: 'format-7', release: null, format: 7, parts: upTo('xa') },
   { name: '5e4ba37f', release: '0.8.0', format: 7, parts: upTo('xa') },
-  { name: 'format-8', release: null, format: 8, parts: upTo('limits') },
+  { name: 'format-8', release: null, format: 8, parts: upTo('routing') },
 ];
 
 export function archiveOf(nameOrRelease: string): Archive {

@@ -21,6 +21,7 @@ import {
 } from './contents.ts';
 import { expectLimits } from './limit-contents.ts';
 import { expectEqualStores, expectFormats, readFrom, readKilledStore } from './open.ts';
+import { expectRouting } from './routing-contents.ts';
 import { GRANTS, readStomp, STOMP_GETS } from './stomp-contents.ts';
 import { expectXa } from './xa-contents.ts';
 
@@ -86,6 +87,7 @@ export async function expectWhole(
   if (parts.includes('amqp')) expect(await readAmqp(amqp[active])).toEqual(AMQP_GETS);
   if (parts.includes('xa')) await expectXa(pair, active, openwire[active]);
   if (parts.includes('limits')) await expectLimits(pair, active);
+  if (parts.includes('routing')) await expectRouting(amqp[active]);
   if (parts.includes('stomp')) expect(await readStomp(stomp[active])).toEqual(STOMP_GETS);
   if (parts.includes('grants')) {
     const { output } = await pair.run('operator list --on', active);
@@ -107,6 +109,9 @@ const OWN_SETTINGS: Record<string, object> = {
   [MANAGED.name]: { failuresMax: 2 },
   [PAUSED.name]: PAUSED.settings,
   refunds: { deadLetterQueue: 'failed', prefetchMax: 5 },
+  latest: { whenFull: 'dropOldest' },
+  sales: { redeliveryDelay: 0, deadLetterExchange: 'rejected' },
+  'sales.rejected': { redeliveryDelay: 0 },
 };
 
 /** Queues and durable subscriptions get today's defaults before any client uses them, and keep what an operator set. */

@@ -12,6 +12,7 @@ import { addListeners, fillAmqp } from './amqp-contents.ts';
 import { fillBackoff } from './backoff-contents.ts';
 import { fill, FORWARD, QUEUE, QUEUE_FORWARD, SETTINGS } from './contents.ts';
 import { fillLimits } from './limit-contents.ts';
+import { fillRouting } from './routing-contents.ts';
 import { fillGrants, fillStomp } from './stomp-contents.ts';
 import { fillXa } from './xa-contents.ts';
 
@@ -39,7 +40,10 @@ try {
   await fillStomp(stomp[active]);
   await fillGrants(pair, active);
   await fillXa(pair, active, openwire[active]);
-  if (name !== LAST_RELEASE) await fillLimits(pair, active);
+  if (name !== LAST_RELEASE) {
+    await fillLimits(pair, active);
+    await fillRouting(pair, active, amqp[active]);
+  }
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   await pair.waitForState(passive, 'STANDALONE');
