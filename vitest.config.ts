@@ -16,7 +16,7 @@ if (existsSync(extraCertificates) && ['integration', 'long'].includes(process.en
   process.env['npm_config_cafile'] ??= file;
 }
 
-// The processes of these tests then share their compiled code. Node 20 ignores the variable.
+// The processes of these tests then share their compiled code.
 if (process.env['TEST_SUITE'] === 'integration')
   process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/lockstep/compiled');
 
@@ -58,7 +58,7 @@ const project = (
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
     // Otherwise, each project compiles the sources again.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     ...test,
   },
 });

@@ -10,7 +10,7 @@ if not exist "%~dp0..\dist\cli\main.js" goto not_built
 exit /b %errorlevel%
 
 :no_node
-echo lockstep: there is no node on the PATH; install Node.js 22 or newer>&2
+echo lockstep: there is no node on the PATH; install Node.js 26>&2
 exit /b 1
 
 :not_built

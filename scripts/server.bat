@@ -11,7 +11,7 @@ set "LOCKSTEP_SCRIPT=%~0"
 exit /b %errorlevel%
 
 :no_node
-echo server.bat: there is no node on the PATH; install Node.js 22 or newer>&2
+echo server.bat: there is no node on the PATH; install Node.js 26>&2
 exit /b 1
 
 :not_built

@@ -15,10 +15,7 @@ jobs:
           - long --part 1/3
           - long --part 2/3
           - long --part 3/3
-          - node-20
-          - node-22
-          - node-24
-          - node-26
+          - tests
           - simulator
           - exploration
           - chaos
@@ -28,7 +25,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

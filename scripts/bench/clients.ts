@@ -23,7 +23,7 @@ export async function client(
       else heard(packet);
     });
   });
-  socket.on('data', (bytes) => void reading.parse(bytes));
+  socket.on('data', (bytes: Buffer) => void reading.parse(bytes));
   const packet = { cmd: 'connect', protocolId: 'MQTT', clientId, clean: true, keepalive: 0 } as const;
   socket.write(generate({ ...packet, protocolVersion: version }, { protocolVersion: version }));
   await answered;

@@ -41,7 +41,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
   const program = {
     ...COMMON,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     outdir: 'dist/cli',
     entryNames: '[name]',
     // ws and pg work without the last two.
@@ -67,7 +67,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022', splitting: true }),
     // The page loads this from either server.
     build({ ...web, entryPoints: ['src/web/pages/manual-view.ts'], target: 'es2022' }),
-    build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node20' }),
+    build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node26' }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);
   const libraries = librariesOf(results.flatMap(({ metafile }) => Object.keys(metafile.inputs)));

@@ -23,7 +23,7 @@ class Inbox<T> {
 
   constructor(endpoint: Endpoint, parse: (bytes: Buffer) => readonly T[]) {
     this.socket = connect({ ...endpoint, noDelay: true })
-      .on('data', (bytes) => this.#events.emit('change', this.#items.push(...parse(bytes))))
+      .on('data', (bytes: Buffer) => this.#events.emit('change', this.#items.push(...parse(bytes))))
       .on('error', () => undefined)
       .on('close', () => this.#events.emit('change'));
   }

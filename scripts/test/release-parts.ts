@@ -1,18 +1,17 @@
 /** The parts of the release check, and what each needs. Source: docs/internals/releasing.md. */
 import { join } from 'node:path';
-import { OTHER_VERSIONS, SUPPORTED, whyOnlyOwnNode } from '../node/versions.ts';
 import { CROSS_COMPILER } from '../package/architecture.ts';
 import { whyNoArmNode } from '../package/arm-node.ts';
 import { run } from '../package/run.ts';
 import { WINDOWS_COMPILER } from '../package/windows/zip.ts';
 import type { Group, Lack } from './groups.ts';
-import { longForms, sweepOnOldest, testsOnNode } from './long.ts';
+import { testGroup } from './long.ts';
 import { commandGroup, type Part } from './release.ts';
 import { isInstalled, isRoot, requirementsIn } from './requirements.ts';
 import { SUITES } from './suites.ts';
 
 /** What the last release did not run, as patterns for `PART FILE`. The check begins with these. */
-export const LEFT_OUT = [/^long .*(windows|arm64|container|repositor)/, /^soak /, /^node-2[24] /];
+export const LEFT_OUT = [/^long .*(windows|arm64|container|repositor)/, /^soak /];
 
 const lack = (runs: Lack['runs'], what: string | null): Lack[] => (what === null ? [] : [{ what, runs }]);
 const root = (runs: Lack['runs']): Lack[] => lack(runs, isRoot ? null : 'it needs root');
@@ -54,16 +53,9 @@ const withoutExploration = (group: Group): Group => ({
 });
 
 export const releaseParts = (): Part[] => [
-  ...part('long', [withoutExploration(longForms())], lacksOfLongTests()),
-  ...part('long', sweepOnOldest(), []),
+  ...part('long', [withoutExploration(testGroup('long'))], lacksOfLongTests()),
   ...commands('soak', ['soak']),
-  ...SUPPORTED.flatMap((major) =>
-    part(
-      `node-${major}`,
-      testsOnNode(major),
-      lack('not', OTHER_VERSIONS.includes(major) ? whyOnlyOwnNode() : null),
-    ),
-  ),
+  ...part('tests', [testGroup('standard'), testGroup('slow')], []),
   ...commands('simulator', ['simulate -- --seeds 2000 --seconds 20']),
   ...commands('exploration', ['explore']),
   ...commands(

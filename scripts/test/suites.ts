@@ -27,8 +27,7 @@ export const SUITES = {
   },
   long: {
     command: 'npm run test:long',
-    contents:
-      'the quick and the slow tests on each other version of Node, and the long forms, which take hours',
+    contents: 'the long forms of the tests, which take hours',
     tagsFilter: 'long',
     packageLists: ['integration-packages.txt', 'long-packages.txt'],
   },

@@ -92,7 +92,7 @@ function titleFaults({ sources }: Project, where: string, title: string): string
   const path = where === 'explore' ? 'src/verify/explorer/rounds.ts' : where;
   const source = sources.find((one) => one.path === path);
   if (source === undefined) return [`${path} does not exist; name a file that does`];
-  const words = title.split('…').map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+  const words = title.split('…').map((part) => RegExp.escape(part));
   const pattern = new RegExp(`^${words.join('.*')}$`);
   const count = titlesIn(source, where === 'explore' ? /^round$/ : /^(test|it)\b/).filter((one) =>
     pattern.test(one),

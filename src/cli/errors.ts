@@ -129,6 +129,8 @@ export const cliErrors = {
     `the server was not started, because this container has no profile. Mount the files from \`lockstep init\` at ${directory}, or set LOCKSTEP_SERVER and the other variables in docs/setup/containers.md. To try a pair on one machine, run the image with the command \`compose\``,
   LS_CLI_VOLUME: (directory: string, why: string, user: number) =>
     `nothing was started, because the container's user can't use ${directory} (${why}). Mount a writable volume there. If it is a directory of the host, run there: chown -R ${user} <directory>`,
+  LS_CLI_NODE: (wanted: number) =>
+    `nothing was done, because Lockstep needs Node.js ${wanted}, and ${process.execPath} is ${process.versions.node}. Install Node.js ${wanted} and run \`npm rebuild fs-ext\`, or use a package, which includes it`,
   LS_CLI_OPEN_FILES: () =>
     'the limit for open files is too low to start; allow at least 256 (ulimit -n), and one more for each client',
   LS_CLI_PASSWORD: (why: string) => `password not accepted: ${why}`,

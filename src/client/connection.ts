@@ -48,7 +48,7 @@ export class ServerConnection {
     for (const socket of new Set([tcp, this.#socket]))
       socket.on('error', (error) => this.fail(this.#explained(error)));
     this.#socket.on('close', () => this.fail('the connection was closed'));
-    this.#socket.on('data', (bytes) => this.#read(bytes));
+    this.#socket.on('data', (bytes: Buffer) => this.#read(bytes));
     this.#socket.write(connect);
   }
 

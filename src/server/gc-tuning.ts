@@ -14,8 +14,6 @@ const GROWTH = { bytes: 128 * 1024 * 1024, percentMin: 50, percentMax: 150 } as 
 const SCARCE_PERCENT = 15;
 const DROPPED_BYTES_MIN = 16 * 1024 * 1024;
 const POLL_MS = 1_000;
-/** V8 prints an error for a flag that it does not know. */
-const V8_OF_NODE_26 = 14;
 
 /**
  * Checks the size of the heap regularly until it is cancelled. V8 then keeps the last setting. `bytesMax`: for the heap
@@ -27,8 +25,7 @@ export function tuneGc(clock: Clock, bytesMax: number): Cancel {
   setFlagsFromString('--no-allocation-site-pretenuring');
   // Otherwise, each 64 MiB of new buffers start a collection of the whole heap, although nearly all of them are young.
   // With large messages or a full synchronisation, that takes a third of the CPU time.
-  if (Number.parseInt(process.versions.v8) === V8_OF_NODE_26)
-    setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
   let cancel: Cancel = () => undefined;
   const poll = (): void => {
     // The size includes garbage, so the heap usually grows by less.

@@ -1,7 +1,7 @@
 /** The files of the index: their format, their repair, their end, and traces across timelines. Source: docs/internals/archive.md. */
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readTimelines, sizeOf, verifyTimeline } from '../../src/archive/index.ts';
 import { nextDeletion } from '../../src/archive/retention.ts';

@@ -131,6 +131,17 @@ test("the SBOM has each library of the lock file, the bundled ones, and those in
   expect(partsOf('lmdb')).toContain(`liblmdb@${liblmdb.major}.${liblmdb.minor}.${liblmdb.patch}`);
 });
 
+test('on an older Node, a server says which one it needs', async () => {
+  const olderNode = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.1.0' })`;
+  const pair = await freshPair();
+  pair.hosts.primary = { ...pair.hosts.primary, flags: ['--import', olderNode] };
+  const server = pair.start('primary');
+  expect(await server.ended).toBe(1);
+  expect(server.lines).toEqual([
+    expect.stringMatching(/needs Node\.js 26, .* is 24\.1\.0.*\[LS_CLI_NODE\]$/),
+  ]);
+});
+
 test('after a change of Node, a server says how to rebuild the add-on', async () => {
   const otherNode = `data:text/javascript,const { dlopen } = process; process.dlopen = (...args) => {
     if (!args[1].includes('fs-ext')) return dlopen(...args);

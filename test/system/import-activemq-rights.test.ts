@@ -4,7 +4,7 @@
  *
  * @module-tag integration
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   authorizationXml,

@@ -23,9 +23,8 @@ for (const workload of SEEDS.map(drawWorkload))
     expect(failure, log).toBeNull();
   });
 
-test.runIf(process.platform === 'linux' && Number.parseInt(process.versions.node) >= 26)(
-  'the allocator can be told to return freed memory',
-  () => expect(platform.allocator()).not.toBeNull(),
+test.runIf(process.platform === 'linux')('the allocator can be told to return freed memory', () =>
+  expect(platform.allocator()).not.toBeNull(),
 );
 
 const USUAL: Workload = {

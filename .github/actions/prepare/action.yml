@@ -1,5 +1,5 @@
 name: Prepare
-description: Lets git use the checkout as root, and installs micromamba, which fetches the other versions of Node.
+description: Lets git use the checkout as root, and installs micromamba, which fetches the Node of the packages.
 runs:
   using: composite
   steps:

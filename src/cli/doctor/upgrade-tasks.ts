@@ -58,6 +58,12 @@ const mayLogInWithoutTls: Concern = ({ profile: { forwards, triggers, mail, regi
 export const UPGRADE_TASKS: readonly UpgradeTask[] = [
   {
     when: 'before',
+    condition: 'Lockstep runs from a clone, or was installed with npm',
+    todo: '**Install Node.js 26 on each machine when you upgrade it,** before `npm ci` or `npm install`. The packages and the zip include it.',
+    concerns: null,
+  },
+  {
+    when: 'before',
     condition: 'clients connect from other machines, or through a proxy',
     todo: '**Write `access.anonymous` in both profiles, or the server does not start:** `deny`, or `allow` if anyone may connect without a login, as before. Copies of the shipped profiles say `allow`: is that intended?',
     concerns: ({ profile }) =>

@@ -95,7 +95,7 @@ export function addServeCommand(program: Command): void {
 /** The supervisor of `--daemon` waits for this message. The callback ignores a parent that has ended. */
 const reportStart = (): void => void process.send?.('started', () => undefined);
 
-/** Older versions of Node can't even load the server with so few. Newer ones would start one that accepts no client. */
+/** With so few, the server would start and accept no client. */
 async function requireOpenFiles(): Promise<void> {
   if (((await openFiles())?.max ?? Infinity) < OPEN_FILES_MIN)
     throw new CliError('LS_CLI_OPEN_FILES', cliErrors.LS_CLI_OPEN_FILES(), exitCode('fault'));

@@ -2,7 +2,7 @@
  * Keeps glibc from holding on to freed memory. After large buffers, it keeps hundreds of megabytes in gaps that the next ones
  * don't fit into. Source: mallopt(3), malloc_trim(3).
  */
-import { createRequire } from 'node:module';
+import type * as Ffi from 'node:ffi';
 import type { Allocator } from './platform.ts';
 import { orNull } from './posix.ts';
 
@@ -11,15 +11,9 @@ const [LARGE_BYTES, KEPT_BYTES] = [2 * 1024 * 1024, 16 * 1024 * 1024];
 const SIGNATURES = {
   mallopt: { arguments: ['i32', 'i32'], return: 'i32' },
   malloc_trim: { arguments: ['u64'], return: 'i32' },
-};
+} as const;
 
-type Glibc = Readonly<{
-  mallopt: (name: number, value: number) => number;
-  malloc_trim: (padding: bigint) => number;
-}>;
-type Ffi = Readonly<{ dlopen: (library: null, signatures: object) => { functions: Glibc } }>;
-
-/** Returns null before Node 26, or with another C library. */
+/** Returns null with another C library. */
 export function glibcAllocator(): Allocator | null {
   const glibc = orNull(() => loadFfi().dlopen(null, SIGNATURES).functions);
   return (
@@ -33,12 +27,12 @@ export function glibcAllocator(): Allocator | null {
   );
 }
 
-function loadFfi(): Ffi {
+function loadFfi(): typeof Ffi {
   // Node would tell the operator that the module is experimental.
   const emitWarning = process.emitWarning.bind(process);
   process.emitWarning = () => undefined;
   try {
-    return createRequire(import.meta.url)('node:ffi') as Ffi; // The types of Node 20 lack it.
+    return process.getBuiltinModule('node:ffi');
   } finally {
     process.emitWarning = emitWarning;
   }

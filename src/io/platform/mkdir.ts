@@ -1,7 +1,4 @@
-/**
- * Creates a directory and its missing parents. Node's own recursive `mkdir` never returns below `/proc`,
- * where nothing can be created and the system reports that something is missing (seen with Node 20).
- */
+/** Creates a directory and its missing parents. Unlike with Node's recursive `mkdir`, each can get permissions of its own. */
 import { dirname } from 'node:path';
 import { errorCode } from '../../base/index.ts';
 

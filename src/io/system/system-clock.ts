@@ -30,7 +30,7 @@ export class SystemClock implements Clock {
     let timer: NodeJS.Timeout;
     // setTimeout counts whole milliseconds and may fire a fraction early. The port promises that this does not happen.
     const arm = () => {
-      // Time passes before this line too, and Node 24 warns of a negative timeout.
+      // Time passes before this line too, and Node warns of a negative timeout.
       const left = Math.max(due - performance.now(), 0);
       timer = setTimeout(() => (performance.now() < due ? arm() : act()), Math.min(left, TIMER_MS_MAX));
     };

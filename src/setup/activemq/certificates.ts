@@ -70,7 +70,7 @@ export async function importKeyStore(context: ImportContext): Promise<boolean> {
     if (!entry?.key || own === undefined) throw new Error('it has no key that its password opens');
     if (entry.key.asymmetricKeyType === 'dsa')
       throw new Error('its key is DSA, which current clients refuse');
-    const [cert, key] = [pemOf(entry.chain), entry.key.export({ type: 'pkcs8', format: 'pem' }).toString()];
+    const [cert, key] = [pemOf(entry.chain), entry.key.export({ type: 'pkcs8', format: 'pem' })];
     createSecureContext({ cert, key });
     context.set('tls', {
       certificateFile: context.addFile('broker.crt', cert),

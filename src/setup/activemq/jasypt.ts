@@ -1,5 +1,5 @@
 /** Decrypts Jasypt's values: a salt, an initialisation vector if the encryptor makes one, and the text. Source: RFC 8018 §6; RFC 7292 §B.2. */
-import { createDecipheriv, createHash, pbkdf2Sync, type Decipher } from 'node:crypto';
+import { createDecipheriv, createHash, pbkdf2Sync, type Decipheriv } from 'node:crypto';
 import { isUtf8 } from '../../base/index.ts';
 
 export type Encryptor = Readonly<{ password: string; algorithm: string; rounds: number; hasIv: boolean }>;
@@ -30,7 +30,7 @@ export function jasyptText(bytes: Buffer, encryptor: Encryptor): string | undefi
 }
 
 /** `start`: where the text begins. */
-function open(bytes: Buffer, encryptor: Encryptor): Readonly<{ cipher: Decipher; start: number }> | null {
+function open(bytes: Buffer, encryptor: Encryptor): Readonly<{ cipher: Decipheriv; start: number }> | null {
   const { password, algorithm, rounds, hasIv } = encryptor;
   const [, hash, bits] = /^PBEWithHmac(SHA\d+)AndAES_(128|256)$/i.exec(algorithm) ?? [];
   if (hash !== undefined) {

@@ -2,7 +2,7 @@
  * Random users, rules and operations for property tests. There are only a few names, so that operations
  * affect each other.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   GENERATED_SCRYPT_COST,
   DEFAULT_SCRYPT_COST,

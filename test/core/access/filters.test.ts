@@ -1,5 +1,5 @@
 /** @module-tag slow */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isCovered, isMatched, isOverlap, levelsOf } from '../../../src/core/access/filters.ts';
 import { topicMatches } from '../../../src/core/broker/index.ts';

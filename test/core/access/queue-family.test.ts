@@ -1,5 +1,5 @@
 /** Rules for families of queues, and the warnings for rules that only look like them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   AccessState,

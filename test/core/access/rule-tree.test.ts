@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
 import { AclChecker, type AclSubject } from '../../../src/core/access/acl-checker.ts';

@@ -1,6 +1,6 @@
 /** SCRAM-SHA-256, tested with the example in RFC 7677 §3 and a client that uses the formulas of RFC 5802. */
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decoyRecord,

@@ -1,5 +1,5 @@
 /** The codec for AMQP values. A property test that fails prints its seed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   amqp,

@@ -1,5 +1,5 @@
 /** Credit, windows and unfinished messages, where other brokers have had bugs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CONDITION, encodeAmqpFrame } from '../../../src/core/amqp/index.ts';
 import type { ServerFrame } from './frame-checker.ts';

@@ -6,7 +6,7 @@
  * - each accepted link ends once, each unsettled message gets one outcome or is returned, and no memory stays held
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ACCEPTED,
   AmqpConnection,

@@ -1,5 +1,5 @@
 /** Generates AMQP values of every type. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { amqp, type AmqpValue } from '../../../src/core/amqp/index.ts';
 
 type Values = fc.Arbitrary<AmqpValue>;

@@ -1,5 +1,5 @@
 /** Frames, tables and topic patterns of AMQP 0-9-1, with generated input. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { escapeName, publicationAt, routedAddress, WireError, writtenName } from '../../../src/base/index.ts';
 import { amqp } from '../../../src/core/amqp/index.ts';

@@ -2,7 +2,7 @@
  * Topics and filters with all relevant variants for the tests of the trees, and an independent check of
  * whether they match.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * More names than a node keeps in an array, including an empty one, some that start with `$`, and some that

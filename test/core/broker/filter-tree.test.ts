@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FilterTree, topicMatches } from '../../../src/core/broker/topics/filter-tree.ts';
 import { address, filter, isMatch } from './addresses.ts';

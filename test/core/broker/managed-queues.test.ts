@@ -1,5 +1,5 @@
 /** The operations and keys of format 4: `defineQueue`, `purgeQueue` and `requeue`. Source: docs/operate/upgrade.md. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter } from '../../../src/base/index.ts';
 import { Broker, encodeOp, opIdText, type ObservedQueue } from '../../../src/core/broker/index.ts';

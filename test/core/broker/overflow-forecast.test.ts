@@ -1,5 +1,5 @@
 /** Dropping messages in advance changes no result. Source: src/core/broker/overflow-forecast.ts. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Op } from '../../../src/core/broker/index.ts';
 import {

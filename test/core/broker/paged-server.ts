@@ -1,5 +1,5 @@
 /** A broker with a store, and random page sizes, checkpoints and crashes for it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { Broker, type KeyChange, type Op, type PagingSizes } from '../../../src/core/broker/index.ts';
 import { Committer, MemoryStore } from '../../support/memory/broker-harness.ts';

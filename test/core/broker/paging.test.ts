@@ -1,5 +1,5 @@
 /** Queues on disk behave like queues in memory. Source: PROTOCOL.md §1 (state). */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ACCESS_KINDS } from '../../../src/core/access/stored.ts';
 import { Broker, type Op, type PagingSizes, type Session } from '../../../src/core/broker/index.ts';

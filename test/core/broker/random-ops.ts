@@ -1,5 +1,5 @@
 /** Random operations with few clients and topics, so that they affect each other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { routedAddress, type Arguments } from '../../../src/base/index.ts';
 import {
   EXCHANGE_TYPES,

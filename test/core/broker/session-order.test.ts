@@ -1,5 +1,5 @@
 /** Sessions are listed in the order in which they started. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Committer, open, openLocally } from '../../support/memory/broker-harness.ts';
 

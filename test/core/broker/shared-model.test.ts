@@ -5,7 +5,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Qos } from '../../../src/core/broker/index.ts';
 import { publish } from '../../support/memory/broker-harness.ts';

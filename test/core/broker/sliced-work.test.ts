@@ -1,5 +1,5 @@
 /** The broker's long work pauses often, and its state may change at each pause. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { TopicTree } from '../../../src/core/broker/topics/topic-tree.ts';

@@ -1,5 +1,5 @@
 /** The statistics of a broker match its contents after any operations. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
 import { Committer, MemoryStore, openLocally, capacityFor } from '../../support/memory/broker-harness.ts';

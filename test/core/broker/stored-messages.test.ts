@@ -1,5 +1,5 @@
 /** Reading the messages in a store that no server uses any more. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { storedMessages, type Op } from '../../../src/core/broker/index.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TopicTree } from '../../../src/core/broker/topics/topic-tree.ts';
 import { address, filter, isMatch } from './addresses.ts';

@@ -1,5 +1,5 @@
 /** Packets of another implementation, and random changes that make them invalid, for all fuzzing tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generate } from 'mqtt-packet';
 import type { ProtocolLevel } from '../../../src/core/mqtt/index.ts';
 import type { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';

@@ -2,7 +2,7 @@
  * Random packets of the independent library mqtt-packet, each with the result that the decoder must return.
  * Also converts them to bytes, whole or in pieces.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generate, type Packet as LibraryPacket } from 'mqtt-packet';
 import { NEVER_EXPIRES, NO_PROPERTIES, type Qos } from '../../../src/core/broker/index.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parser, type Packet as LibraryPacket } from 'mqtt-packet';
 import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../src/core/broker/index.ts';

@@ -1,6 +1,6 @@
 /** What OpenWire's codec writes, it reads again, also through the stored form of a message. */
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ByteWriter } from '../../../src/base/index.ts';
 import { amqp, type AmqpValue } from '../../../src/core/amqp/index.ts';

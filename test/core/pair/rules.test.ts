@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { committedSeq, requiredSet } from '../../../src/core/pair/ack.ts';
 import { claimDraft, mayClaim } from '../../../src/core/pair/claim.ts';

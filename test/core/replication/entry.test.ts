@@ -1,5 +1,5 @@
 /** Journal entries, and which one may follow another. Source: entry.ts, PROTOCOL.md §1 (journal), §2 Tail. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteWriter } from '../../../src/base/index.ts';
 import {

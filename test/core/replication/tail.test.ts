@@ -1,5 +1,5 @@
 /** Rule Tail, without IO. Source: PROTOCOL.md §2 Tail, §5; REASONS.md A7, A11, C7. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { claimId, epoch, seq, type EpochStart } from '../../../src/core/pair/index.ts';
 import {

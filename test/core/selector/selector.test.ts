@@ -1,5 +1,5 @@
 /** The syntax and meaning of selectors, which are part of journal format 4. Source: Jakarta Messaging 3.1 §3.8.1. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { OPAQUE, keyTextOf, parseSelector, type SelectorValue } from '../../../src/core/selector/index.ts';
 

@@ -1,5 +1,5 @@
 /** What STOMP's codec writes, it reads again, however the bytes are split. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   encodeStompFrame,

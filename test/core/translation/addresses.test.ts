@@ -1,5 +1,5 @@
 /** The addresses of AMQP clients. Source: docs/clients/amqp.md. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TOPIC_STYLES, isTopicFilter } from '../../../src/base/index.ts';
 import {

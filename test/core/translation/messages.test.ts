@@ -1,5 +1,5 @@
 /** Reading, selecting and translating single messages. Source: docs/clients/amqp.md. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   amqp,

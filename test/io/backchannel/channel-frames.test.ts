@@ -3,7 +3,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack, Unpackr } from 'msgpackr';
 import { expect, test } from 'vitest';
 import { claimId, epoch, type Frame } from '../../../src/core/pair/index.ts';

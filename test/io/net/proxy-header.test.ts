@@ -3,7 +3,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PROXY_HEADER_BYTES_MAX, readProxyHeader, type ProxyHeader } from '../../../src/io/net/index.ts';
 

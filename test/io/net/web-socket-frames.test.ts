@@ -1,5 +1,5 @@
 /** The frames of a client's WebSocket, with the library ws as a second opinion. Source: RFC 6455 §5. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Sender } from 'ws';
 import { FrameDecoder, frameHeader, OPCODE } from '../../../src/io/net/web-socket/frames.ts';

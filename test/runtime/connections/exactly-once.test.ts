@@ -3,7 +3,7 @@
  * MQTT 3.1.1, packets arrive late or never, and some entries are committed without an answer. Source:
  * MQTT-4.3.3-1, MQTT-4.3.3-2, MQTT-4.4.0-1; PROTOCOL.md §2 Ack.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import {

@@ -3,7 +3,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import { fromDeadLetter, PAGING, type Message } from '../../../src/core/broker/index.ts';

@@ -3,7 +3,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { amqp, AmqpWriter, DESCRIPTOR } from '../../../src/core/amqp/index.ts';

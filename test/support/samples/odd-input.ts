@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer as httpServer } from 'node:http';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generate, parser } from 'mqtt-packet';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';

@@ -2,7 +2,7 @@
  * Representing an unlimited number of versions with few numbers: what may be renumbered, and what stays the
  * same. Source: PROTOCOL.md §2 Write.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Tuples } from '../../../src/verify/explorer/states/tuples.ts';
 import { Renamer, renamingOf, versionsIn } from '../../../src/verify/explorer/world/versions.ts';

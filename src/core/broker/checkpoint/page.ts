@@ -26,7 +26,7 @@ import type { SharedBodies } from './shared-bodies.ts';
 import { LazyChange, type KeyChange } from './keys.ts';
 import { PAGED_HEAD_BYTES, packPage, unpackPage, PagedMessage } from './stored-page.ts';
 
-/** Approximate memory that a message uses in addition to its payload; measured on Node 20. */
+/** Approximate memory that a message uses in addition to its payload. */
 const PAGED_MEMORY_BYTES = 300;
 
 export class QueuePage {

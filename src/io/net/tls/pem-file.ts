@@ -28,9 +28,10 @@ const inLines = (text: string): string =>
 
 function fromBinary(bytes: Buffer, passphrase: string): string {
   const keyAs = (type: 'pkcs8' | 'pkcs1' | 'sec1') => (): string =>
-    createPrivateKey({ key: bytes, format: 'der', type, passphrase })
-      .export({ type: 'pkcs8', format: 'pem' })
-      .toString();
+    createPrivateKey({ key: bytes, format: 'der', type, passphrase }).export({
+      type: 'pkcs8',
+      format: 'pem',
+    });
   for (const read of [
     () => new X509Certificate(bytes).toString(),
     keyAs('pkcs8'),

@@ -1,4 +1,4 @@
-/** Takes the upgrade requests of an HTTP server in the same way on every version of Node, and refuses requests. */
+/** Takes the upgrade requests of an HTTP server, and refuses requests. */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { closeWhenFlushed } from '../close-socket.ts';
@@ -11,7 +11,7 @@ export type UpgradeEvents = Readonly<{
 }>;
 
 /**
- * While a body is outstanding, Node 26 continues to parse the connection, and wraps it in a further stream. That
+ * While a body is outstanding, Node continues to parse the connection, and wraps it in a further stream. That
  * stream repeats the socket's errors, which end the process if nothing listens for them.
  */
 export function onUpgrade(server: Server, events: UpgradeEvents): void {

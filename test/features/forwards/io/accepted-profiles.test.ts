@@ -4,7 +4,7 @@
  *
  * @module-tag slow
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 import { Broker } from '../../../../src/core/broker/index.ts';

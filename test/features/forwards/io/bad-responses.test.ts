@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { createServer, type AddressInfo, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkReachable, openForwarding } from '../../../../src/features/forwards/io/index.ts';
 import type { StreamEvents } from '../../../../src/ports/index.ts';

@@ -1,5 +1,5 @@
 /** Messages for other systems in tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { OutboundMessage } from '../../../../src/features/forwards/ports.ts';
 
 /** The n-th message, from 1. */

@@ -4,7 +4,7 @@
  * @module-tag slow
  */
 import { isUtf8 } from 'node:buffer';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { JsonPaths } from '../../../../src/features/forwards/io/json-paths.ts';
 import { scanJson } from '../../../../src/features/forwards/io/json-scan.ts';

@@ -1,6 +1,6 @@
 /** The decisions about repositories, without accessing a directory. */
 import { runToCompletion } from '../../../../src/base/index.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   differences,

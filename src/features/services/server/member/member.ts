@@ -48,8 +48,7 @@ export async function runMember({ profile, log }: MemberRequest): Promise<Runnin
   // Takes the lock first, because a second process on the same store would kill the programs of this one.
   const lock = await ServerLock.take(store.path);
 
-  let end: (code: number) => void = () => undefined;
-  const done = new Promise<number>((settle) => (end = settle));
+  const { promise: done, resolve: end } = Promise.withResolvers<number>();
   let stopping: Promise<void> | null = null;
   const stop = (): Promise<void> => (stopping ??= stopped());
   let runner: ServiceRunner | null = null;
