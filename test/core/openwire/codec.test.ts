@@ -6,6 +6,7 @@ import { ByteWriter } from '../../../src/base/index.ts';
 import { amqp, type AmqpValue } from '../../../src/core/amqp/index.ts';
 import {
   deliveryIdOf,
+  commandPieces,
   encodeCommand,
   fromOpenWire,
   OpenWireDecoder,
@@ -169,7 +170,7 @@ test('the gzip of .NET and the one-byte char of C++ are understood', () => {
   ]);
 });
 
-test('a large text is copied once into its stored form, once into an entry, and once into its delivery', () => {
+test('a large text is copied once into its stored form and once into an entry, and its delivery shares the bytes', () => {
   const size = 0x8_0000;
   const sent = passedOn({ content: Buffer.concat([hex('00080000'), Buffer.alloc(size, 'ü')]) });
   const allocators = [vi.spyOn(Buffer, 'allocUnsafe'), vi.spyOn(Buffer, 'allocUnsafeSlow')];
@@ -180,7 +181,7 @@ test('a large text is copied once into its stored form, once into an entry, and 
   expect(copies()).toBe(1);
   new ByteWriter().bytes(stored.body).u64(1).text('a duplicate ID');
   expect(copies()).toBe(2);
-  encodeCommand(
+  const pieces = commandPieces(
     toOpenWire(stored, {
       id: sent.messageId,
       destination: sent.destination,
@@ -188,5 +189,7 @@ test('a large text is copied once into its stored form, once into an entry, and 
       redeliveries: 0,
     }),
   );
-  expect(copies()).toBe(3);
+  expect(
+    pieces.filter(({ length }) => length >= size).map(({ buffer }) => buffer === stored.body.buffer),
+  ).toEqual([true]);
 });

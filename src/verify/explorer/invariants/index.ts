@@ -10,7 +10,7 @@ import type { Invariant } from './invariant.ts';
 export { protectedPair } from './protected-pair.ts';
 export { commitsAlone } from './commits-alone.ts';
 export { noSplitBrain } from './split-brain.ts';
-export type { Invariant, InvariantInput } from './invariant.ts';
+export type { InvariantInput } from './invariant.ts';
 
 export const invariants: readonly Invariant[] = [
   claimableStore,
