@@ -117,7 +117,7 @@ test('an operator creates a queue, pages through its messages without consuming 
   await dialog.getByRole('status').getByText('messagesMax').waitFor();
   expect(await axeViolations(page)).toEqual([]);
   await dialog.getByLabel('Maximum messages').fill('1,000,000');
-  await dialog.getByLabel('Maximum size').fill('64 MiB');
+  await dialog.getByLabel('Maximum size', { exact: true }).fill('64 MiB');
   await page.keyboard.press('Enter');
   await page.getByRole('row', { name: '64 MiB queue create or set' }).waitFor();
 
