@@ -7,9 +7,9 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { CROSS_COMPILER } from './architecture.ts';
-import { whyNoArmNode } from './arm-node.ts';
 import { makeDeb } from './deb.ts';
 import { makeImage } from './image/image.ts';
+import { whyNoOfficialNode } from './official-node.ts';
 import { makeRpm } from './rpm.ts';
 import { makeTarball } from './tarball.ts';
 import { makeNpmPackage, stageTree } from './tree.ts';
@@ -51,7 +51,7 @@ function canBuild(target: keyof typeof TOOLS): boolean {
   const reasons = Object.entries<string>(TOOLS[target])
     .filter(([program]) => spawnSync(program, ['--version']).status !== 0)
     .map(([program, name]) => `there is no ${program} here; on Debian: apt-get install ${name}`);
-  const noNode = target === 'arm64' ? whyNoArmNode() : null;
+  const noNode = target === 'x64' ? null : whyNoOfficialNode(target);
   if (noNode !== null) reasons.push(noNode);
   for (const why of reasons) console.warn(`No package for ${target} is built, because ${why}`);
   return reasons.length === 0;

@@ -55,20 +55,19 @@ export function nodeInside(): string {
   const wanted = Object.entries(PARTS).map(
     ([name, [version, sha256]]) => `${name}[version=${version},sha256=${sha256}]`,
   );
-  return condaNode(`${NODE_VERSION}-${sum.slice(0, 12)}`, ['--no-deps', ...wanted]);
-}
-
-/** Returns the directory of any Node from conda-forge. `wanted`: its packages, as arguments of micromamba. */
-export function condaNode(label: string, wanted: readonly string[], platform = 'linux-64'): string {
-  const place = join(projectDirectory, 'node_modules/.cache/lockstep', `node-${label}`);
+  const place = join(
+    projectDirectory,
+    'node_modules/.cache/lockstep',
+    `node-${NODE_VERSION}-${sum.slice(0, 12)}`,
+  );
   if (existsSync(place)) return place;
   mkdirSync(join(place, '..'), { recursive: true });
   const making = mkdtempSync(`${place}-`);
   const [fetched, made] = [join(making, 'fetched'), join(making, 'made')];
-  const from = ['--override-channels', '-c', 'conda-forge', '--platform', platform];
+  const from = ['--override-channels', '-c', 'conda-forge', '--platform', 'linux-64'];
   const to = ['-r', fetched, '-p', made, '--relocate-prefix', SETTINGS];
-  run('micromamba', ['create', '--yes', '--no-rc', ...from, ...to, ...wanted]);
-  if (platform === 'linux-64') prepareForBuilds(made);
+  run('micromamba', ['create', '--yes', '--no-rc', '--no-deps', ...from, ...to, ...wanted]);
+  prepareForBuilds(made);
   for (const entry of readdirSync(join(fetched, 'pkgs'), { recursive: true, withFileTypes: true }))
     if (entry.isDirectory() && entry.name === 'licenses' && entry.parentPath.endsWith('/info')) {
       const about = entry.parentPath.split('/').at(-2) ?? '';

@@ -17,8 +17,8 @@ import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { UNBUNDLED } from '../build/libraries.ts';
 import { CROSS_COMPILER, type ArchitectureName } from './architecture.ts';
-import { ARM_VERSIONS, unpackArmNode } from './arm-node.ts';
 import { copyLibraries, nodeInside } from './node.ts';
+import { OFFICIAL_VERSIONS, unpackOfficialNode } from './official-node.ts';
 import { run } from './run.ts';
 import { localNodeComponents, nodeComponents, writeSbom } from './sbom.ts';
 
@@ -47,7 +47,7 @@ export function stageTree(
 ): void {
   const isArm = architecture === 'arm64';
   const armNode = `${tree}-node`;
-  if (isArm) unpackArmNode(armNode);
+  if (isArm) unpackOfficialNode('arm64', armNode);
   installProgram(npmPackage, tree, 'linux', architecture);
   // The included Node.js runs npm, so that add-ons are built for it and with its headers.
   const environment = {
@@ -62,7 +62,7 @@ export function stageTree(
 
   if (isArm) moveArmNode(armNode, join(tree, 'bin'));
   else putNode(node, join(tree, 'bin'));
-  writeSbom(tree, isArm ? nodeComponents(ARM_VERSIONS) : localNodeComponents(node));
+  writeSbom(tree, isArm ? nodeComponents(OFFICIAL_VERSIONS) : localNodeComponents(node));
   copyFileSync(join(import.meta.dirname, 'system/lockstep.sh'), join(tree, 'bin/lockstep'));
   chmodSync(join(tree, 'bin/lockstep'), 0o755);
   // Sets permissions independently of the umask, because the service runs as its own user.

@@ -1,7 +1,7 @@
 /** The parts of the release check, and what each needs. Source: docs/internals/releasing.md. */
 import { join } from 'node:path';
 import { CROSS_COMPILER } from '../package/architecture.ts';
-import { whyNoArmNode } from '../package/arm-node.ts';
+import { whyNoOfficialNode } from '../package/official-node.ts';
 import { run } from '../package/run.ts';
 import { WINDOWS_COMPILER } from '../package/windows/zip.ts';
 import type { Group, Lack } from './groups.ts';
@@ -17,6 +17,10 @@ const lack = (runs: Lack['runs'], what: string | null): Lack[] => (what === null
 const root = (runs: Lack['runs']): Lack[] => lack(runs, isRoot ? null : 'it needs root');
 const programs = (runs: Lack['runs'], ...names: string[]): Lack[] =>
   names.flatMap((name) => lack(runs, isInstalled(name) ? null : `${name} is not installed`));
+const officialNodes = (): Lack[] =>
+  (['arm64', 'windows'] as const).flatMap((target) =>
+    lack('partly', whyNoOfficialNode(target) === null ? null : `${target} needs its Node in NODE_DOWNLOADS`),
+  );
 
 function lacksOfLongTests(): Lack[] {
   const missing = SUITES.long.packageLists.flatMap(requirementsIn).filter(({ probe }) => !isInstalled(probe));
@@ -27,7 +31,7 @@ function lacksOfLongTests(): Lack[] {
     ...programs('partly', 'micromamba'),
     ...lack('partly', names === '' ? null : `it needs ${names}; run npm run test:long -- --install`),
     ...lack('partly', isShallow ? 'the clone is missing the last release; run git fetch --unshallow' : null),
-    ...lack('partly', whyNoArmNode() === null ? null : 'the tests for Arm need NODE_DOWNLOADS'),
+    ...officialNodes(),
   ];
 }
 
@@ -76,7 +80,7 @@ export const releaseParts = (): Part[] => [
     [
       ...programs('not', 'micromamba', 'xz', 'rpmbuild', 'mmdebstrap'),
       ...programs('partly', CROSS_COMPILER.CXX, WINDOWS_COMPILER, 'zip'),
-      ...lack('partly', whyNoArmNode() === null ? null : 'the packages for Arm need NODE_DOWNLOADS'),
+      ...officialNodes(),
     ],
   ),
   ...commands(

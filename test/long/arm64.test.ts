@@ -11,8 +11,8 @@ import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { idOf } from '../../scripts/build/sbom.ts';
 import { CROSS_COMPILER } from '../../scripts/package/architecture.ts';
-import { whyNoArmNode } from '../../scripts/package/arm-node.ts';
 import { makeDeb } from '../../scripts/package/deb.ts';
+import { whyNoOfficialNode } from '../../scripts/package/official-node.ts';
 import { GLIBC } from '../../scripts/package/root.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
 import { run } from '../../scripts/package/run.ts';
@@ -30,7 +30,7 @@ if (!mayEmulate)
   console.warn(
     'no qemu-user-static, g++-aarch64-linux-gnu, micromamba or rpm: the arm64 packages are not tested',
   );
-const noNode = whyNoArmNode();
+const noNode = whyNoOfficialNode('arm64');
 if (noNode !== null) console.warn(`The arm64 build is not tested, because ${noNode}`);
 
 describe.runIf(mayEmulate && noNode === null)('on 64-bit Arm', () => {

@@ -19,11 +19,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { OFFICIAL_VERSIONS, whyNoOfficialNode } from '../../scripts/package/official-node.ts';
 import { run } from '../../scripts/package/run.ts';
 import { makeNpmPackage } from '../../scripts/package/tree.ts';
-import { WINDOWS_VERSIONS } from '../../scripts/package/windows/node.ts';
 import { makeWindowsZip } from '../../scripts/package/windows/zip.ts';
-import { isInstalled, isRoot } from '../../scripts/test/requirements.ts';
+import { isRoot } from '../../scripts/test/requirements.ts';
 import type { ServerName } from '../../src/base/index.ts';
 import { freePort } from '../support/free-ports.ts';
 import { createSwitch, machine } from '../support/machines/network-namespace.ts';
@@ -39,8 +39,9 @@ import { Wine } from '../support/wine/wine.ts';
 import { WitnessService } from '../support/wine/witness-service.ts';
 import { LossyRelay } from '../system/forwarding/lossy-relay.ts';
 
-const mayRun = process.arch === 'x64' && isInstalled('micromamba');
-if (!mayRun) console.warn('no micromamba, or not on x64: the zip for Windows is not tested');
+const whyNot = process.arch === 'x64' ? whyNoOfficialNode('windows') : 'Wine needs x64';
+const mayRun = whyNot === null;
+if (!mayRun) console.warn(`The zip for Windows is not tested, because ${whyNot}`);
 
 /** Wine starts a process many times more slowly than Linux does. */
 const LONG_TIMEOUTS = Object.entries(TIMING_MS).flatMap(([key, ms]) => ['--set', `timing.${key}=${3 * ms}`]);
@@ -62,13 +63,13 @@ describe.runIf(mayRun)('the zip', () => {
     // Wine also has the runtime of Visual C++, so a start under Wine does not show this.
     const libraries = new Set(headers.toLowerCase().match(/(?<=dll name: )[\w-]+/g));
     expect([...libraries].sort().join(' ')).toBe(
-      'advapi32 crypt32 dbghelp iphlpapi kernel32 msvcrt ntdll ole32 shell32 shlwapi user32 userenv winmm ws2_32',
+      'advapi32 api-ms-win-core-synch-l1-2-0 crypt32 dbghelp iphlpapi kernel32 msvcrt ntdll ole32 shell32 shlwapi user32 userenv winmm ws2_32',
     );
     // Explorer unpacks only paths of up to 260 characters.
     expect(files.filter((file) => file.length > 130)).toEqual([]);
     await wine.boot();
     const versions = await wine.cmd('node -p "JSON.stringify(process.versions)"');
-    expect(JSON.parse(versions.replace('0: ', ''))).toMatchObject(WINDOWS_VERSIONS);
+    expect(JSON.parse(versions.replace('0: ', ''))).toMatchObject(OFFICIAL_VERSIONS);
   });
 
   test.runIf(isRoot)(

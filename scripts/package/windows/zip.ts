@@ -6,10 +6,10 @@ import { projectDirectory } from '../../../src/profile/index.ts';
 import { librariesOf, REQUIRE_BANNER } from '../../build/bundle.ts';
 import { licences } from '../../build/licences.ts';
 import { component, manifestIn, type Component } from '../../build/sbom.ts';
+import { OFFICIAL_VERSIONS, unpackOfficialNode } from '../official-node.ts';
 import { run } from '../run.ts';
 import { nodeComponents, writeSbom } from '../sbom.ts';
 import { installProgram, removeIdleFiles } from '../tree.ts';
-import { WINDOWS_VERSIONS, windowsNode } from './node.ts';
 
 export const WINDOWS_COMPILER = 'x86_64-w64-mingw32-gcc';
 
@@ -29,18 +29,20 @@ export function makeWindowsZip(npmPackage: string, work: string, to: string): st
 
 function stageWindowsTree(npmPackage: string, tree: string): void {
   const copy = (from: string, to: string): void => cpSync(from, join(tree, to), { recursive: true });
+  const node = `${tree}-node`;
+  unpackOfficialNode('windows', node);
   // All add-ons for Windows come ready built.
   installProgram(npmPackage, tree, 'win32', 'x64');
   removeIdleFiles(tree, 'win32-x64');
   rmSync(join(tree, 'node_modules/.bin'), { recursive: true, force: true });
-  copy(join(windowsNode(), 'node.exe'), 'bin/node.exe');
-  copy(join(windowsNode(), 'licenses'), 'bin/licenses');
+  copy(join(node, 'node.exe'), 'bin/node.exe');
+  copy(join(node, 'LICENSE'), 'bin/licenses/nodejs/LICENSE');
   if (existsSync(RUNTIME_LICENCE)) copy(RUNTIME_LICENCE, 'bin/licenses/mingw-w64/LICENSE');
   copy(join(import.meta.dirname, 'test.bat'), 'scripts/test.bat');
   for (const file of ['bin/lockstep.cmd', 'scripts/server.bat', `${TEST}/count-flushes.mjs`])
     copy(join(projectDirectory, file), file);
   compileService(join(tree, 'bin/lockstep-service.exe'));
-  writeSbom(tree, [...nodeComponents(WINDOWS_VERSIONS), ...bundleTest(tree)]);
+  writeSbom(tree, [...nodeComponents(OFFICIAL_VERSIONS), ...bundleTest(tree)]);
 }
 
 function compileService(to: string): void {
