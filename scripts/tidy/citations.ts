@@ -4,7 +4,7 @@
  * Only titles count, and only of tests that run and must pass. If a title is built
  * from a table, strings in the table that contain only citations count too.
  */
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import type { Source } from './project.ts';
 
 /** `title`: as in the code, with `…` for inserted values. */
@@ -25,14 +25,14 @@ function citationsOf({ path, tree }: Source): Citation[] {
   const tables: { citation: string; at: number }[] = [];
   const made: { title: string; at: number }[] = [];
   const visit = (node: ts.Node): void => {
-    if (ts.isStringLiteralLike(node) && ONLY_CITATIONS.test(node.text))
+    if (ts.isStringLiteralLikeNode(node) && ONLY_CITATIONS.test(node.text))
       for (const [citation] of node.text.matchAll(CITATION)) tables.push({ citation, at: node.pos });
     const title = titleOf(node);
     if (title !== null) {
       for (const [citation] of title.matchAll(CITATION)) found.push({ citation, file: path, title });
       if (/…|%s/.test(title)) made.push({ title, at: node.pos });
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   visit(tree);
   for (const { citation, at } of tables) {
@@ -49,7 +49,7 @@ function titleOf(node: ts.Node): string | null {
   if (!ts.isCallExpression(node) || first === undefined) return null;
   const callee = node.expression.getText();
   if (!/^(test|it)\b/.test(callee) || /^(test|it)\.(fails|skip|todo)\b/.test(callee)) return null;
-  if (ts.isStringLiteralLike(first)) return first.text;
+  if (ts.isStringLiteralLikeNode(first)) return first.text;
   if (!ts.isTemplateExpression(first)) return null;
   return [first.head.text, ...first.templateSpans.map(({ literal }) => literal.text)].join('…');
 }

@@ -1,5 +1,5 @@
 /** Keeps questions about the operating system, and calls whose meaning depends on it, in src/io/platform/. */
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { at, type Finding, type Project } from './project.ts';
 
 const SEAM = 'src/io/platform/';
@@ -32,7 +32,7 @@ export const platformQuestions = ({ sources }: Project): Finding[] =>
           findings.push(
             at(source, node.getStart(), `${node.getText()} depends on the operating system; use ${SEAM}`),
           );
-        else ts.forEachChild(node, visit);
+        else node.forEachChild(visit);
       };
       visit(source.tree);
       return findings;
@@ -40,7 +40,7 @@ export const platformQuestions = ({ sources }: Project): Finding[] =>
 
 function isQuestion(node: ts.Node, path: string): boolean {
   if (ts.isIdentifier(node)) return FLAGS.test(node.text);
-  if (ts.isStringLiteralLike(node) || ts.isTemplateHead(node)) {
+  if (ts.isStringLiteralLikeNode(node) || ts.isTemplateHead(node)) {
     const isTable = /^\/(proc|sys)\//.test(node.text) && !TABLE_READERS.test(path) && !ONLY_LINUX.test(path);
     return isTable || FLAGS.test(node.text) || NAMES.test(node.text);
   }
@@ -57,8 +57,9 @@ function isQuestion(node: ts.Node, path: string): boolean {
 function memberIn(node: ts.Node): readonly (ts.Node | undefined)[] {
   if (ts.isPropertyAccessExpression(node)) return [node.expression, node.name];
   if (ts.isElementAccessExpression(node)) return [node.expression, node.argumentExpression];
-  if (ts.isImportSpecifier(node))
+  if (ts.isImportSpecifier(node) && ts.isImportDeclaration(node.parent.parent.parent))
     return [node.parent.parent.parent.moduleSpecifier, node.propertyName ?? node.name];
-  if (ts.isBindingElement(node)) return [node.parent.parent.initializer, node.propertyName ?? node.name];
+  if (ts.isBindingElement(node) && ts.hasInitializer(node.parent.parent))
+    return [node.parent.parent.initializer, node.propertyName ?? node.name];
   return [];
 }

@@ -1,9 +1,10 @@
 /** The project for the checks: its TypeScript files, parsed once, with paths relative to the root. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import ts from 'typescript';
+import type { SourceFile } from 'typescript/ast';
+import { API } from 'typescript/sync';
 
-export type Source = Readonly<{ path: string; text: string; tree: ts.SourceFile }>;
+export type Source = Readonly<{ path: string; text: string; tree: SourceFile }>;
 export type Finding = Readonly<{ file: string; line: number; text: string }>;
 export type Project = Readonly<{
   root: string;
@@ -12,6 +13,9 @@ export type Project = Readonly<{
   /** Returns the text of any file; null if it is missing. */
   read: (path: string) => string | null;
 }>;
+
+/** A child process, which starts with the first parse and ends with this process. */
+let compiler: API | undefined;
 
 export function openProject(root: string): Project {
   const files = ['src', 'test', 'scripts'].flatMap((folder) => [
@@ -28,12 +32,12 @@ export function openProject(root: string): Project {
 /** The file is parsed when its tree is first read. */
 export function openSource(root: string, file: string): Source {
   const text = readFileSync(file, 'utf8');
-  let tree: ts.SourceFile | undefined;
+  let tree: SourceFile | undefined;
   return {
     path: relative(root, file),
     text,
     get tree() {
-      return (tree ??= ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
+      return (tree ??= (compiler ??= new API()).createSourceFile(file, text).sourceFile);
     },
   };
 }

@@ -4,7 +4,7 @@
  * The pages cite in backticks: `test/a.test.ts: "a title"` (`…` stands for any words), `a/file.ts`,
  * `a/file.ts: aFunction`, `fault: crash, cut`, `chaos: kill`, `checker: nothingLost`, `explore: "a round"`.
  */
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { lineOf, type Finding, type Project, type Source } from './project.ts';
 
 const PROOF = 'docs/internals/verification.md';
@@ -107,11 +107,11 @@ function titlesIn(source: Source, callee: RegExp): string[] {
   const visit = (node: ts.Node): void => {
     const [first] = ts.isCallExpression(node) ? node.arguments : [];
     if (ts.isCallExpression(node) && first !== undefined && callee.test(node.expression.getText())) {
-      if (ts.isStringLiteralLike(first)) titles.push(first.text);
+      if (ts.isStringLiteralLikeNode(first)) titles.push(first.text);
       else if (ts.isTemplateExpression(first))
         titles.push([first.head.text, ...first.templateSpans.map(({ literal }) => literal.text)].join('…'));
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   visit(source.tree);
   return titles;

@@ -1,5 +1,5 @@
 /** Finds syntax that a part of src/ must not use, and for which oxlint has no rule. */
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { at, type Finding, type Project } from './project.ts';
 
 const CORE = /^src\/(?:base\/|core\/|features\/[^/]+\/(?:core\/|options\.ts))/;
@@ -36,7 +36,7 @@ export const restrictedSyntax = ({ sources }: Project): Finding[] =>
     const visit = (node: ts.Node): void => {
       for (const { matches, text } of rules)
         if (matches(node)) findings.push(at(source, node.getStart(), text));
-      ts.forEachChild(node, visit);
+      node.forEachChild(visit);
     };
     if (rules.length > 0) visit(source.tree);
     return findings;

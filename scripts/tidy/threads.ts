@@ -3,7 +3,7 @@
  * import calls that use it. The side process makes those calls. Source: src/io/side-process/.
  */
 import { dirname, join, normalize } from 'node:path';
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { at, type Finding, type Project } from './project.ts';
 
 const ENTRY_POINTS = ['src/server/index.ts', 'src/cli/lifecycle/serve-process.ts'];
@@ -84,7 +84,7 @@ function importsIn(tree: ts.SourceFile): Import[] {
           : undefined;
     if (from !== undefined && ts.isStringLiteral(from))
       found.push({ from: from.text, names: isImport ? namesOf(node) : ['*'], offset: node.getStart() });
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   visit(tree);
   return found;
