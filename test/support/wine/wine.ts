@@ -37,6 +37,9 @@ export class Wine {
       directory: workarounds,
     });
     run('unzip', ['-q', zip, '-d', wine.path(UNPACKED)]);
+    // Wine 8 has VirtualAlloc2, but refuses its placeholders, so V8 aborts. If V8 can't find the function, it does without.
+    const node = wine.path('bin\\node.exe');
+    writeFileSync(node, readFileSync(node, 'latin1').replace('VirtualAlloc2', 'VirtualAlloc_'), 'latin1');
     return wine;
   }
 
