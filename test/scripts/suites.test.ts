@@ -29,5 +29,5 @@ test('missing programs are found by name or file, and listed with the command th
     false,
   ]);
   const all = requirementsIn('integration-packages.txt');
-  expect(missingText(all)).toMatch(/iproute2 +ip\n[^]*apt-get install .* chromium .* xz-utils$/);
+  expect(missingText(all)).toMatch(/iproute2 +ip\n[^]*apt-get install .* chromium .* zip$/);
 });
