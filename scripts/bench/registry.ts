@@ -20,6 +20,7 @@ import { startup } from './benches/startup.ts';
 import { sync } from './benches/sync.ts';
 import { throughput } from './benches/throughput.ts';
 import { trace } from './benches/trace.ts';
+import { warmUp } from './benches/warm-up.ts';
 
 export const BENCHES: readonly Bench[] = [
   throughput,
@@ -29,6 +30,7 @@ export const BENCHES: readonly Bench[] = [
   slowDisk,
   slowLine,
   gap,
+  warmUp,
   powerCut,
   sync,
   storeCheck,

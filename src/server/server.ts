@@ -281,11 +281,17 @@ class ServerProcess {
     );
     await pair.start();
     context.retirement.start();
-    // Rehearses only while this server is still looking for the other one.
     const shouldContinue = (): boolean => this.#stopping === null && !serves(pair.state);
     if (!shouldContinue() || !isWarmUpEnabled()) return;
-    const warmedUp = warmUpServer({ profile, shouldContinue, clock, random, log });
-    // Waits for the rehearsal, so that its temporary stores are removed before this server stops.
+    let seenSeq = 0;
+    const wasBusy = (): boolean => {
+      const before = seenSeq;
+      seenSeq = opened.replication.replica.appliedSeq;
+      return seenSeq !== before || pair.state === 'PASSIVE_SYNC';
+    };
+    const protocols = listeners.map(({ protocol }) => protocol);
+    const warmedUp = warmUpServer({ profile, protocols, shouldContinue, wasBusy, clock, random, log });
+    // Waits for the warm-up, so that its temporary stores are removed before this server stops.
     this.#closeLater(() => warmedUp.then(() => undefined));
   }
 

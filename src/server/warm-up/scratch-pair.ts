@@ -22,8 +22,8 @@ import { scratchPorts } from './scratch-ports.ts';
 export type ScratchPairDeps = Readonly<{
   profile: Pick<Profile, 'mqtt' | 'amqp' | 'access' | 'timing'>;
   directory: string;
-  /** The port for the clients of the active server. */
-  listener: Listener;
+  /** The ports for the clients of the active server. */
+  listeners: readonly Listener[];
   /** Timeout for opening and for closing. */
   timeoutMs: number;
   clock: Clock;
@@ -45,7 +45,7 @@ export async function withScratchPair<T>(
   deps: ScratchPairDeps,
   work: (active: ServerCore) => Promise<T>,
 ): Promise<T> {
-  const { directory, listener, clock, random, log } = deps;
+  const { directory, clock, random, log } = deps;
   const portsOf = scratchPorts();
   const servers: ServerCore[] = [];
   const startup: { ready?: (active: ServerCore) => void; fail?: (why: Error) => void } = {};
@@ -60,7 +60,7 @@ export async function withScratchPair<T>(
     for (const me of SERVERS) {
       const program = { program: PROGRAM, knows: FORMATS };
       const root = openStoreRoot(join(directory, me), { random, log, journal: JOURNAL, program });
-      const listeners = me === 'primary' ? [listener] : [];
+      const listeners = me === 'primary' ? deps.listeners : [];
       const ports = { ...portsOf(me), root, listeners, clock, random, log };
       servers.push(
         await ServerCore.open(settingsOf(me, deps), ports, { onTransition, yields: () => undefined, failed }),
