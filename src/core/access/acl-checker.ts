@@ -163,9 +163,11 @@ export class AclChecker {
     const wildcard = filter.search(/[+#]/);
     if (wildcard !== -1 && effect === 'allow') return false;
     const name = filter.slice(QUEUES.length, wildcard === -1 ? undefined : wildcard);
-    const isHit = wildcard === -1 ? isInFamily : mayOverlapFamily;
+    // Without #, it matches no name with more levels than it has, such as those of a virtual host.
+    const hasLevelsFor = ({ pieces }: QueueFamily): boolean =>
+      filter.endsWith('#') || (QUEUES + pieces.join('')).split('/').length <= filter.split('/').length;
     return this.#hasFamily(action === 'admin' ? action : 'queues', action, effect, (family) =>
-      isHit(name, family),
+      wildcard === -1 ? isInFamily(name, family) : mayOverlapFamily(name, family) && hasLevelsFor(family),
     );
   }
 

@@ -88,8 +88,9 @@ test('no binding, alternate exchange or dead-letter exchange leads round a rule'
     expect(await bob.try(method), JSON.stringify(method)).toBe(`${method.name}-ok`);
 });
 
-test('a rule that denies one queue forbids the default exchange for dead letters without a key', async () => {
+test('a rule that denies one queue of the virtual host forbids the default exchange for dead letters without a key', async () => {
   const { pair, ann } = await withRules();
+  await pair.commit(allow('ann', 'publish', 'queues#billing/*', 'deny'));
   expect(await ann.try(declare('a', { 'x-dead-letter-exchange': '' }))).toBe('queue.declare-ok');
   await pair.commit(allow('ann', 'publish', '$queue/salaries', 'deny'));
   expect(await ann.try(declare('b', { 'x-dead-letter-exchange': '' }))).toBe(DENIED);
