@@ -1,5 +1,5 @@
 /** Creates and deletes the queues of clients on the active server, and joins the other parts of `Destinations`. */
-import { LIMITS, virtualTopicOf, type VirtualTopics } from '../../base/index.ts';
+import { countWithNoun, LIMITS, virtualTopicOf, type VirtualTopics } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   isDeadLetterQueue,
@@ -127,6 +127,12 @@ export class DestinationManager implements Destinations, BrokerPlugin {
         queue.terms?.declaration === undefined ? dropAccountOf(queue.name, queues) : DROP_ACCOUNTS.temporary;
       if (account !== null)
         drops.count(account, this.#abandoned.has(queue.name) ? 'abandoned' : 'deleted', queue.queue.length);
+      // The account does not show the name of a queue that was meant to last.
+      if (queue.terms?.declaration?.isDurable === true && queue.queue.length > 0)
+        this.#context.log.write({
+          level: 'info',
+          text: `Queue ${JSON.stringify(queue.name)} was deleted with ${countWithNoun(queue.queue.length, 'message')}`,
+        });
       this.#uses.onEnded(queue);
       this.#unused.forget(queue.name);
       this.declarations.lifetimes.forget(queue.name);

@@ -245,3 +245,13 @@ test('a pair that is upgrading refuses the protocol after tune, with the reason'
   expect(await client.answers()).toEqual(['connection.start', 'connection.tune', 'connection.close 320']);
   expect(client.lastText).toContain('upgrade');
 });
+
+test('the log names a durable queue that a client deletes with messages', async () => {
+  const { pair, client } = await connected();
+  await client.call(declare('empty'), declare('payments'));
+  client.publish('', 'payments', 'a');
+  await client.call({ name: 'queue.delete', queue: 'empty' }, { name: 'queue.delete', queue: 'payments' });
+  expect(pair.lines.map(({ text }) => text).filter((text) => text.includes('was deleted'))).toEqual([
+    'primary: Queue "payments" was deleted with 1 message',
+  ]);
+});
