@@ -43,7 +43,7 @@ const TABLE = {
   },
   amqp: {
     title: 'AMQP',
-    clients: 'AMQP 1.0 clients, such as JMS programs',
+    clients: 'AMQP 1.0 and 0-9-1 clients, such as programs for JMS or RabbitMQ',
     listeners: {
       amqp: ['tcp', 5672, 'amqp'],
       amqps: ['tls', 5671, 'amqps'],

@@ -120,7 +120,7 @@ const isCommand = (word: string): boolean =>
 export async function createProgram(commandName = ''): Promise<Command> {
   const program = new Command('lockstep')
     .description(
-      'Run and manage a broker for MQTT, AMQP 1.0, OpenWire and STOMP on two servers. The standby takes over if the active server fails.\n\n' +
+      'Run and manage a broker for MQTT, AMQP, OpenWire and STOMP on two servers. The standby takes over if the active server fails.\n\n' +
         'Run lockstep without a command to see whether the pair is protected, and what to do.\n\n' +
         'The manual is included: lockstep help manual lists its pages. If no server is active, read lockstep help emergency.',
     )

@@ -103,7 +103,7 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
   clientNetwork: 'Check that clients can reach a server.',
   tls: 'Certificates for the listeners with TLS. `lockstep reload` reloads the files.',
   mqtt: 'Limits for MQTT clients.',
-  amqp: 'Addresses, logins and limits for AMQP 1.0 clients, such as JMS programs. listeners.amqp opens their port. The limits also apply to OpenWire and STOMP.',
+  amqp: 'Addresses, logins and limits for AMQP clients, such as programs for JMS or RabbitMQ. listeners.amqp opens their port. The limits also apply to OpenWire and STOMP.',
   stomp: 'STOMP clients. listeners.stomp opens their port.',
   access:
     'Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule` while the servers are running.',

@@ -24,7 +24,12 @@ export const warmUp: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 3,
-  options: { seconds: { default: '12', text: 'seconds of traffic before the takeover, and between the two measurements' } },
+  options: {
+    seconds: {
+      default: '12',
+      text: 'seconds of traffic before the takeover, and between the two measurements',
+    },
+  },
   run: (session) =>
     session.alternate([
       { name: 'OpenWire', measure: () => afterTakeover(session, 'openwire', javaProducer(session)) },
@@ -54,11 +59,16 @@ const amqpProducer: Producer = ([port = 0], seconds) =>
     },
   );
 
-async function afterTakeover(session: Session, listener: 'amqp' | 'openwire', produce: Producer): Promise<Sample> {
+async function afterTakeover(
+  session: Session,
+  listener: 'amqp' | 'openwire',
+  produce: Producer,
+): Promise<Sample> {
   const { pair, end } = await unstartedPair(session);
   const portsOf = { amqp: await addListener(pair, 'amqp'), openwire: await addListener(pair, 'openwire') };
   const { active, passive } = await pair.startBoth();
-  const isWarmingUp = (): boolean => SERVERS.some((name) => existsSync(join(pair.storePath(name), 'rehearsal')));
+  const isWarmingUp = (): boolean =>
+    SERVERS.some((name) => existsSync(join(pair.storePath(name), 'rehearsal')));
   do await sleep(1000);
   while (isWarmingUp());
   const ports = [active, passive].map(portsOf[listener]);

@@ -17,7 +17,10 @@ export const shapePoints = (session: Session, subject: Subject): Point[] =>
   [SHAPES, XA_SHAPES].flatMap((shapes) => pointsOf(session, subject, shapes));
 
 /** Starts the program. Returns a function that runs a shape in it, and fulfils with its rate. */
-export function shapesProgram(session: Session, url: string): (shape: string, seconds: number) => Promise<number> {
+export function shapesProgram(
+  session: Session,
+  url: string,
+): (shape: string, seconds: number) => Promise<number> {
   const command = ['java', '-cp', ACTIVEMQ_JARS, join(import.meta.dirname, 'JmsShapes.java'), url];
   const program = new ClientProcess(command, {}, (end) => session.closeLater(end));
   let runs = 0;
