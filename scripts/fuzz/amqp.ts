@@ -15,7 +15,7 @@ const { values } = parseArgs({
 });
 
 console.log(`seed ${values.seed}`);
-const { rounds, accepted, messages, violations, findings } = fuzzAmqp(
+const { rounds, accepted, messages, violations, findings } = await fuzzAmqp(
   Number(values.seed),
   Number(values.rounds),
 );

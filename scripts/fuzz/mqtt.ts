@@ -22,7 +22,7 @@ const figures = ({ packets, accepted, violations }: FuzzTally): string => {
 };
 
 console.log(`seed ${seed}`);
-const tally = fuzz(seed, Number(values.packets), (so) => {
+const tally = await fuzz(seed, Number(values.packets), (so) => {
   if (so.packets % 100_000 === 0) console.log(figures(so));
 });
 console.log(figures(tally));

@@ -48,7 +48,7 @@ const typesOf = ({ messages }) =>
 test('a file returns exactly the rows of each key, in their order, also across blocks', async () => {
   const path = join((await ArchiveFixture.create()).directory, 'index');
   const key = fc.tuple(fc.constantFrom(1, 2, 2 ** 45), fc.nat(2), fc.integer({ min: -1, max: 2 }));
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(key, { maxLength: 3_000, size: 'max' }),
     key,
     async (keys, wanted) => {

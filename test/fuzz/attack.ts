@@ -68,7 +68,7 @@ export async function attack(
   let told = 0;
   const lane = async (n: number): Promise<void> => {
     const random = new SimRandom(seed + n);
-    const corpus = corpusFrom(seed + n);
+    const corpus = await corpusFrom(seed + n);
     while (!isStopped()) {
       const checker = new ResponseChecker(PACKET_SIZE_MAX, new Set());
       const wake = { now: (): void => undefined };

@@ -44,7 +44,7 @@ export async function fuzzConversations(
     const season = seed + tally.seasons;
     const end = Math.min(packets, tally.mutated + SEASON_PACKETS);
     try {
-      await new Season(season, world, tally).run(end);
+      await new Season(season, await corpusFrom(season), world, tally).run(end);
     } catch (failure) {
       const what = failure instanceof Error ? (failure.stack ?? failure.message) : String(failure);
       tally.findings.push(`season ${season}, after ${tally.mutated} spoilt packets: ${what}`);
@@ -63,9 +63,9 @@ class Season {
   readonly #tally: ConversationTotals;
   #guests: Guest[] = [];
 
-  constructor(seed: number, world: FuzzServer, tally: ConversationTotals) {
+  constructor(seed: number, corpus: Corpus, world: FuzzServer, tally: ConversationTotals) {
     this.#random = new SimRandom(seed);
-    this.#corpus = corpusFrom(seed);
+    this.#corpus = corpus;
     this.#world = world;
     this.#tally = tally;
   }

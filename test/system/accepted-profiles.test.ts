@@ -69,7 +69,7 @@ for (let seed = 1; seed <= 12; seed += 1)
     { tags: seed === 4 ? [] : ['long'] },
     async () => {
       const { port, taken } = await destination();
-      const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): T[] =>
+      const sample = <T>(values: fc.Arbitrary<T>, numRuns: number): Promise<T[]> =>
         fc.sample(values, { seed, numRuns });
       const plain = (to: string): unknown => ({ from: 'plant/a/value', to });
       const forwards = await accepted(
@@ -77,11 +77,11 @@ for (let seed = 1; seed <= 12; seed += 1)
         [
           ['constructor', plain(`http://127.0.0.1:${port}/${TOKEN}`)],
           ['broker', plain(`mqtt://127.0.0.1:${port}`)],
-          ...sample(oddForward(port), 400).map((given, n) => [`odd${n}`, given] as const),
+          ...(await sample(oddForward(port), 400)).map((given, n) => [`odd${n}`, given] as const),
         ],
         (given) => isOwn((given as { to: string }).to, port),
       );
-      const queues = await accepted('queues', sample(oddQueue, 60));
+      const queues = await accepted('queues', await sample(oddQueue, 60));
       expect(Object.keys(forwards)).toHaveLength(32);
 
       const pair = await freshPair();
@@ -102,7 +102,7 @@ for (let seed = 1; seed <= 12; seed += 1)
           return found.queues.some(({ state }) => state === 'ready') || null;
         });
         for (const { topic, payload } of [
-          ...sample(oddMessage, 30),
+          ...(await sample(oddMessage, 30)),
           { topic: 'plant/a/value', payload: '1' },
         ])
           await publisher.publishAsync(topic, payload, { qos: 1, retain: true }).catch(() => 'refused');

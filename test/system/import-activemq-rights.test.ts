@@ -136,7 +136,7 @@ for (const [n, seed] of seeds.entries())
     `ActiveMQ and the imported pair allow the same with seed ${seed}`,
     { tags: n < SHORT_SEEDS ? [] : ['long'] },
     async () => {
-      const [generated] = fc.sample(site, { seed, numRuns: 1, unbiased: true }) as [Site];
+      const [generated] = (await fc.sample(site, { seed, numRuns: 1, unbiased: true })) as [Site];
       const [oldPort, names] = [await freePorts(1), [...generated.names, ...SPECIAL_NAMES]];
       const files = confOf(generated, seed % 2 === 0, oldPort);
       const conf = await writeConf(files);

@@ -40,16 +40,16 @@ function loadedFrom(store: Store): AccessState {
   return state;
 }
 
-test('operations come out of their bytes as they went in', () => {
-  fc.assert(
+test('operations come out of their bytes as they went in', async () => {
+  await fc.assert(
     fc.property(op, (input) => {
       expect(decodeAccessOp(encodeAccessOp(input))).toEqual(input);
     }),
   );
 });
 
-test('two servers that apply the same operations have the same state and say the same, and one that is loaded goes on as they do', () => {
-  fc.assert(
+test('two servers that apply the same operations have the same state and say the same, and one that is loaded goes on as they do', async () => {
+  await fc.assert(
     fc.property(fc.array(op, { maxLength: 30 }), fc.array(fc.boolean()), (ops, moments) => {
       const store = new Store();
       const stored = new AccessState(store);

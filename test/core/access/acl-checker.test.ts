@@ -209,8 +209,8 @@ const TOPICS = LEVELS.flatMap((a) => [
   ...LEVELS.flatMap((b) => [`${a}/${b}`, ...LEVELS.map((c) => `${a}/${b}/${c}`)]),
 ]);
 
-test('a subscription is allowed when, and only when, each topic that it matches could be allowed alone', () => {
-  fc.assert(
+test('a subscription is allowed when, and only when, each topic that it matches could be allowed alone', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyRule, { maxLength: 5 }),
       fc.constantFrom('u', null),
@@ -229,8 +229,8 @@ test('a subscription is allowed when, and only when, each topic that it matches 
   );
 });
 
-test('the order of rules means nothing, and what publishing allows is what subscribing to that one topic would', () => {
-  fc.assert(
+test('the order of rules means nothing, and what publishing allows is what subscribing to that one topic would', async () => {
+  await fc.assert(
     fc.property(fc.array(anyRule, { maxLength: 6 }), fc.constantFrom(...TOPICS), (rules, topic) => {
       const both = rules.map((one) => ({ ...one, action: 'both' as const }));
       const subject = { user: 'u', clientId: 'c' };

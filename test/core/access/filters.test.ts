@@ -26,8 +26,8 @@ const filter = fc
   );
 const matched = (by: string): string[] => TOPICS.filter((topic) => topicMatches(by, topic));
 
-test('a topic is matched by a filter as the broker matches it', () => {
-  fc.assert(
+test('a topic is matched by a filter as the broker matches it', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...TOPICS), filter, (topic, by) => {
       expect(isMatched(levelsOf(topic), levelsOf(by))).toBe(topicMatches(by, topic));
     }),
@@ -39,8 +39,8 @@ for (const { count, tags } of forms(1000, 5000))
   test(
     `a filter is covered by others when, and only when, each topic that it matches is matched by one of them, in ${count} cases`,
     { tags },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(filter, fc.array(filter, { maxLength: 5 }), (one, others) => {
           const isAll = matched(one).every((topic) => others.some((other) => topicMatches(other, topic)));
           expect(isCovered(levelsOf(one), others.map(levelsOf))).toBe(isAll);
@@ -54,8 +54,8 @@ for (const { count, tags } of forms(1000, 5000))
   test(
     `two filters overlap when, and only when, there is a topic that both match, in ${count} cases`,
     { tags },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(filter, filter, (one, other) => {
           const isCommon = matched(one).some((topic) => topicMatches(other, topic));
           expect(isOverlap(levelsOf(one), levelsOf(other))).toBe(isCommon);

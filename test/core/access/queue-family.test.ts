@@ -67,7 +67,7 @@ test.each([
   expect(ruleIssue(ruleOf(rule))).toContain(why);
 });
 
-test('no filter gets a copy of what a family denies', () => {
+test('no filter gets a copy of what a family denies', async () => {
   const joined = (by: string, ...parts: string[]) =>
     fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 }).map((all) => all.join(by));
   const level = ['a', 'b', 'DLQ.a'];
@@ -87,7 +87,7 @@ test('no filter gets a copy of what a family denies', () => {
       return !(leaks && acl.maySubscribe(`$share/g/${filter}`));
     },
   );
-  fc.assert(property, { seed: 7, numRuns: 1_000 });
+  await fc.assert(property, { seed: 7, numRuns: 1_000 });
 });
 
 test.each([

@@ -24,8 +24,8 @@ const anyRule = fc.record<Rule>({
 /** Names with one level and with two, and names that a rule must not match. */
 const name = fc.constantFrom('a', 'b', 'a/b', 'b/c/a', '+', '$s');
 
-test('many rules in one tree mean what they mean one by one, whatever came and went', () => {
-  fc.assert(
+test('many rules in one tree mean what they mean one by one, whatever came and went', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyRule, { maxLength: 60 }),
       fc.array(anyRule, { maxLength: 60 }),

@@ -57,9 +57,9 @@ function finalOf(bare: string, challenge: string, password: string, header = 'n,
   return `${without},p=${Buffer.from(clientKey.map((byte, at) => byte ^ signature.readUInt8(at))).toString('base64')}`;
 }
 
-test('only a client that knows the password is accepted, with any name and salt', () => {
+test('only a client that knows the password is accepted, with any name and salt', async () => {
   const word = fc.string({ minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       word,
       word,
@@ -150,8 +150,8 @@ test.each([
   expect(exchange(scram, FINAL)[0]).toBe('refused');
 });
 
-test('whatever comes, nothing is thrown', () => {
-  fc.assert(
+test('whatever comes, nothing is thrown', async () => {
+  await fc.assert(
     fc.property(
       fc.array(
         fc.oneof(

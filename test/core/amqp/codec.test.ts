@@ -14,8 +14,8 @@ import { anyValue } from './values.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-test('every value comes back with its type, and is skipped by its length', () => {
-  fc.assert(
+test('every value comes back with its type, and is skipped by its length', async () => {
+  await fc.assert(
     fc.property(anyValue, (value) => {
       const bytes = encodeAmqpValue(value);
       expect(decodeAmqpValue(bytes)).toEqual(value);
@@ -27,8 +27,8 @@ test('every value comes back with its type, and is skipped by its length', () =>
   );
 });
 
-test('a value that is cut anywhere is refused, even if the buffer has the rest', () => {
-  fc.assert(
+test('a value that is cut anywhere is refused, even if the buffer has the rest', async () => {
+  await fc.assert(
     fc.property(anyValue, fc.nat(), (value, cut) => {
       const bytes = encodeAmqpValue(value);
       const reader = (): AmqpReader => new AmqpReader(bytes, 0, cut % bytes.length);
@@ -38,8 +38,8 @@ test('a value that is cut anywhere is refused, even if the buffer has the rest',
   );
 });
 
-test('what a writer has handed out stays unchanged while it grows', () => {
-  fc.assert(
+test('what a writer has handed out stays unchanged while it grows', async () => {
+  await fc.assert(
     fc.property(fc.array(anyValue, { maxLength: 8 }), (values) => {
       const writer = new AmqpWriter(16);
       expect(values.map((value) => writer.value(value).take()).map(decodeAmqpValue)).toEqual(values);

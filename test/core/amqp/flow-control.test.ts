@@ -18,8 +18,8 @@ const step = fc.oneof(
 );
 
 // Source: rabbitmq-server#15883, rhea#201, rhea#204.
-test('in any order of flows, drains and messages, across 2³², the server sends what was granted and no more', () => {
-  fc.assert(
+test('in any order of flows, drains and messages, across 2³², the server sends what was granted and no more', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
       fc.array(step, { maxLength: 60, size: 'max' }),

@@ -46,9 +46,9 @@ export type AmqpFuzzTally = {
 const ERROR = amqpError(CONDITION.notAllowed, 'long '.repeat(200));
 const EDGES = [0, 1, 2, 0x40, 0x45, 0x7f, 0x80, 0xc0, 0xd0, 0xe0, 0xf0, 0xff];
 
-export function fuzzAmqp(seed: number, rounds: number): AmqpFuzzTally {
+export async function fuzzAmqp(seed: number, rounds: number): Promise<AmqpFuzzTally> {
   const tally: AmqpFuzzTally = { rounds: 0, accepted: 0, messages: 0, violations: new Map(), findings: [] };
-  const values = fc.sample(anyValue, { seed, numRuns: 200 }).map(encodeAmqpValue);
+  const values = (await fc.sample(anyValue, { seed, numRuns: 200 })).map(encodeAmqpValue);
   const seeds = new SimRandom(seed);
   for (; tally.rounds < rounds && tally.findings.length < 10; tally.rounds += 1) {
     const random = new SimRandom(seeds.below(2 ** 32));

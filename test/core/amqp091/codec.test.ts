@@ -70,8 +70,8 @@ function stored(properties: Properties, body: Buffer): Message {
   return new Message(NO_OP_ID, contentAt(incoming, '$queue/q', 1, 0));
 }
 
-test('a message arrives whole, however its frames are split', () => {
-  fc.assert(
+test('a message arrives whole, however its frames are split', async () => {
+  await fc.assert(
     fc.property(fc.nat(FRAMES.length), (at) => {
       const [command] = decodeAll([FRAMES.subarray(0, at), FRAMES.subarray(at)]);
       expect([command.content?.properties, command.content?.body?.length]).toEqual([PROPERTIES, 5_000]);
@@ -79,9 +79,9 @@ test('a message arrives whole, however its frames are split', () => {
   );
 });
 
-test('changed frames are refused, or are delivered with the same bytes', () => {
+test('changed frames are refused, or are delivered with the same bytes', async () => {
   const changes = fc.array(fc.tuple(fc.nat(140), fc.nat(255)), { minLength: 1, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (all) => {
       const bytes = Buffer.from(FRAMES);
       for (const [at, byte] of all) bytes[at] = byte;
@@ -110,11 +110,11 @@ test('a table may be nested 32 deep', () => {
   expect(() => readTable(nested(33))).toThrow('32 deep');
 });
 
-test('every name and key has its own safe form', () => {
+test('every name and key has its own safe form', async () => {
   const text = fc.string({
     unit: fc.constantFrom('a', '%', '2', 'F', '/', '#', '+', '\0', '\n', 'DLQ.', 'ü', '\uffff'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(text, (name) => {
       expect(escapeName(name)).not.toMatch(/^DLQ\.|[/#+\p{Cc}\uffff]/u);
       expect(writtenName(`host/${escapeName(name)}`)).toBe(name);
@@ -126,7 +126,7 @@ test('every name and key has its own safe form', () => {
   );
 });
 
-test('topic patterns match as their definition says, also after removals', () => {
+test('topic patterns match as their definition says, also after removals', async () => {
   const matches = ([word, ...rest]: readonly string[], key: readonly string[]): boolean =>
     word === '#'
       ? matches(rest, key) || (key.length > 0 && matches([word, ...rest], key.slice(1)))
@@ -137,7 +137,7 @@ test('topic patterns match as their definition says, also after removals', () =>
     .array(fc.constantFrom('a', 'b', '', '*', '#'), { maxLength: 5 })
     .map((words) => words.join('.'));
   const wordsOf = (one: string): string[] => (one === '' ? [] : one.split('.'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(text), text, (all, key) => {
       const patterns = new TopicPatterns<string>();
       for (const one of all) patterns.add(one, one);

@@ -11,8 +11,8 @@ const found = <S, V>(tree: FilterTree<S, V>, to: string): [S, V][] => {
 
 const step = fc.record({ filter, who: fc.nat(3), value: fc.nat(9), isSet: fc.boolean() });
 
-test('the rule for one filter is the one of the specification [§4.7.1, MQTT-4.7.2-1]', () => {
-  fc.assert(
+test('the rule for one filter is the one of the specification [§4.7.1, MQTT-4.7.2-1]', async () => {
+  await fc.assert(
     fc.property(filter, address, (one, other) => {
       expect(topicMatches(one, other)).toBe(isMatch(one, other));
       expect(topicMatches(other, other)).toBe(true);
@@ -21,8 +21,8 @@ test('the rule for one filter is the one of the specification [§4.7.1, MQTT-4.7
   );
 });
 
-test('a match visits each subscriber of each filter that matches, with its last value, whatever came and went', () => {
-  fc.assert(
+test('a match visits each subscriber of each filter that matches, with its last value, whatever came and went', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),
       fc.array(address, { minLength: 1 }),
@@ -50,8 +50,8 @@ test('a match visits each subscriber of each filter that matches, with its last 
   );
 });
 
-test('the order of the filters that match follows from the filters alone, not from how they came and went', () => {
-  fc.assert(
+test('the order of the filters that match follows from the filters alone, not from how they came and went', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 80 }),
       fc.array(address, { minLength: 1 }),
@@ -73,9 +73,9 @@ test('the order of the filters that match follows from the filters alone, not fr
   );
 });
 
-test('that order is also the same where a node has had many more filters below it than are left', () => {
+test('that order is also the same where a node has had many more filters below it than are left', async () => {
   const few = fc.constantFrom('#', '+', 'n1', '+/#', 'n1/#', 'n1/+', '+/x', 'n1/x', 'n2');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(few), fc.boolean(), (some, comeFirst) => {
       const stay = [...some, 'n3', 'n4', 'n5', 'n6'];
       const left = new FilterTree<null, string>();
@@ -101,8 +101,8 @@ test('subscribers of one filter are visited in the order in which they came', ()
   ]);
 });
 
-test('what is left after subscriptions have gone is what was there before them, and nothing after all', () => {
-  fc.assert(
+test('what is left after subscriptions have gone is what was there before them, and nothing after all', async () => {
+  await fc.assert(
     fc.property(fc.array(filter), fc.array(filter), (stay, go) => {
       const tree = new FilterTree<string, null>();
       for (const each of stay) tree.set(each, 'stays', null);

@@ -425,8 +425,8 @@ for (const { count, tags } of forms(50, 200))
   test(
     `random commands give the same state with any checkpoints, crashes and copies, and leave nothing stored, in ${count} runs`,
     { tags },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(sizes, steps, (of, all) => {
           const whole = new Committer();
           const paged = new PagedServer(of);

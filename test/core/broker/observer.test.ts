@@ -4,7 +4,7 @@ import { ByteWriter } from '../../../src/base/index.ts';
 import { Broker, encodeOp, opIdText, type ObservedQueue } from '../../../src/core/broker/index.ts';
 import { op } from './random-ops.ts';
 
-test('an observer knows the messages of every queue from its reports alone, and changes nothing', () => {
+test('an observer knows the messages of every queue from its reports alone, and changes nothing', async () => {
   const seen = new Set<string>();
   const property = fc.property(fc.array(op, { minLength: 80, maxLength: 200 }), (ops) => {
     const [observed, plain] = [new Broker(), new Broker()];
@@ -36,6 +36,6 @@ test('an observer knows the messages of every queue from its reports alone, and 
     expect([...known].sort()).toEqual(queued.sort());
     expect(observed.digest()).toBe(plain.digest());
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
   expect([...seen].sort()).toEqual(['added', 'cleared', 'deadLetter', 'removed']);
 });

@@ -52,9 +52,9 @@ const mayDropPrepared = ({ broker }: Committer): boolean =>
     .all()
     .some(({ name, terms }) => terms?.keepsPrepared !== true && broker.queue(name)?.source.locked > 0);
 
-test('the state, the outcomes and the counts of drops are the same as without it', () => {
+test('the state, the outcomes and the counts of drops are the same as without it', async () => {
   let inAdvance = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(op, { minLength: 10, maxLength: 30 }), (ops) => {
       const [plain, gated] = [overfull(), overfull()];
       for (const next of ops) {

@@ -78,8 +78,8 @@ for (const { count, tags } of forms(30, 100))
   test(
     `a broker that pages is the broker that does not, whenever its checkpoints begin and end and whenever it starts anew, in ${count} runs (PROTOCOL.md §1)`,
     { tags },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(sizes, steps, fc.boolean(), (of, all, hasBacklog) => {
           const whole = new Committer();
           const paged = new PagedServer(of);
@@ -107,8 +107,8 @@ for (const { count, tags } of forms(30, 100))
     },
   );
 
-test('nothing stays stored when everything is settled, cleared and ended, however it was paged', () => {
-  fc.assert(
+test('nothing stays stored when everything is settled, cleared and ended, however it was paged', async () => {
+  await fc.assert(
     fc.property(sizes, steps, fc.boolean(), (of, all, endsAtOnce) => {
       const paged = new PagedServer(of);
       paged.commit([

@@ -36,9 +36,9 @@ const SPREADS: readonly (readonly [count: number, perEntry: number, gap: number]
   [12_345, 1000, 2 ** 40],
 ];
 
-test('few or many, near to each other or far apart, messages come in the order of their places, and all of them', () => {
+test('few or many, near to each other or far apart, messages come in the order of their places, and all of them', async () => {
   const few = fc.tuple(fc.nat(50), fc.integer({ min: 1, max: 60 }), fc.constantFrom(1, 1000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.constantFrom(...SPREADS), few), fc.integer(), ([count, perEntry, gap], seed) => {
       const messages = shuffled(count, perEntry, gap, seed);
       const sorted = inOrderOfPublication(messages);

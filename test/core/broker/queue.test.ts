@@ -7,9 +7,9 @@ import { contentOf } from '../../support/memory/broker-harness.ts';
 const marks = { qos: 1, isRetained: false, ids: [] } as const;
 const message = new Message({ seq: 1, index: 0 }, contentOf('x', ''));
 
-test('a queue is a list from which any place may be taken, in whatever order', () => {
+test('a queue is a list from which any place may be taken, in whatever order', async () => {
   const step = fc.oneof(fc.constant('add' as const), fc.nat(60));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.nat(5), (steps, from) => {
       const queue = new MemoryQueue(from);
       let next = from;

@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Committer, open, openLocally } from '../../support/memory/broker-harness.ts';
 
-test('a walk goes on behind any place, whatever sessions end and begin meanwhile', () => {
-  fc.assert(
+test('a walk goes on behind any place, whatever sessions end and begin meanwhile', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(9), { maxLength: 60 }), fc.nat(40), (ended, from) => {
       const committer = new Committer();
       const { broker } = committer;

@@ -213,14 +213,14 @@ const USUAL = [
 const SERVERS = ['failOver', 'store'];
 
 /** The first client in `of` skips the steps in `spared`. */
-function check(
+async function check(
   numRuns: number,
   names: readonly string[],
   of: readonly Kind[],
   judge: (run: Run) => void,
   spared: readonly string[] = [],
-): void {
-  fc.assert(
+): Promise<void> {
+  await fc.assert(
     fc.property(acts(names), (all) => {
       const run = new Run(of);
       for (const act of all) {
@@ -237,49 +237,49 @@ function check(
 
 for (const { count, tags } of forms(60, 300))
   describe(`in ${count} runs`, { tags }, () => {
-    test('with QoS 1 nothing is lost, whatever clients and servers come and go, and whatever is acknowledged too late (Ack)', () => {
-      check(count, [...USUAL, ...SERVERS], kinds('durable 1', 'durable 1', 'local 1'), (run) => {
+    test('with QoS 1 nothing is lost, whatever clients and servers come and go, and whatever is acknowledged too late (Ack)', async () => {
+      await check(count, [...USUAL, ...SERVERS], kinds('durable 1', 'durable 1', 'local 1'), (run) => {
         expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
         expect(run.sharing.broker.stats().queuedMessages).toBe(0);
       });
     });
 
-    test('with QoS 2 among durable members each message is taken once by one of them [MQTT5-4.8.2-4] (Ack)', () => {
-      check(count, [...USUAL, ...SERVERS], kinds('durable 2', 'durable 2', 'durable 2'), (run) => {
+    test('with QoS 2 among durable members each message is taken once by one of them [MQTT5-4.8.2-4] (Ack)', async () => {
+      await check(count, [...USUAL, ...SERVERS], kinds('durable 2', 'durable 2', 'durable 2'), (run) => {
         expect(run.counts(2).filter((count) => count !== 1)).toEqual([]);
         expect(run.counts(1).filter((count) => count === 0)).toEqual([]);
         expect(run.sharing.broker.stats().queuedMessages).toBe(0);
       });
     });
 
-    test('with QoS 2 no message is taken twice, by whomever, also where sessions end and subscriptions change [MQTT5-4.8.2-5] (Ack)', () => {
+    test('with QoS 2 no message is taken twice, by whomever, also where sessions end and subscriptions change [MQTT5-4.8.2-5] (Ack)', async () => {
       const of = kinds('durable 2', 'durable 2', 'local 2', 'local 2');
-      check(count, [...USUAL, ...SERVERS, 'leave', 'end'], of, (run) => {
+      await check(count, [...USUAL, ...SERVERS, 'leave', 'end'], of, (run) => {
         expect(run.counts(2).filter((count) => count > 1)).toEqual([]);
       });
     });
 
-    test('while one member is connected nothing is lost with QoS 1, however durable ones come and go', () => {
+    test('while one member is connected nothing is lost with QoS 1, however durable ones come and go', async () => {
       const of = kinds('local 1', 'durable 1', 'local 1', 'durable 1');
       const judge = (run: Run): void => {
         expect([...run.counts(1), ...run.counts(2)].filter((count) => count === 0)).toEqual([]);
         expect(run.sharing.broker.stats().queuedMessages).toBe(0);
       };
-      check(count, [...USUAL, 'leave', 'end', 'end'], of, judge, ['lose', 'connect', 'leave', 'end']);
+      await check(count, [...USUAL, 'leave', 'end', 'end'], of, judge, ['lose', 'connect', 'leave', 'end']);
     });
 
-    test('whatever members ask for, both servers have the same, nobody is sent more at once than it takes, and no packet identifier means two things', () => {
+    test('whatever members ask for, both servers have the same, nobody is sent more at once than it takes, and no packet identifier means two things', async () => {
       const of = kinds('durable 0', 'durable 2', 'local 1', 'local 2');
       const names = [...USUAL, ...SERVERS, 'leave', 'end', 'wish', 'wish', 'expire', 'connectShort'];
       // Each run compares the servers, and throws if there is one packet too many.
-      check(count, names, of, (run) =>
+      await check(count, names, of, (run) =>
         expect(run.clients.every(({ isConnected }) => isConnected)).toBe(true),
       );
     });
 
-    test('members that acknowledge at once get as much as each other, give or take one', () => {
+    test('members that acknowledge at once get as much as each other, give or take one', async () => {
       const batches = fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 20 });
-      fc.assert(
+      await fc.assert(
         fc.property(
           batches,
           fc.array(fc.constantFrom('durable 1', 'local 1'), { minLength: 1, maxLength: 4 }),

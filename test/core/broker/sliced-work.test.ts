@@ -13,9 +13,9 @@ import {
 } from '../../support/memory/broker-harness.ts';
 import { address, filter, isMatch } from './addresses.ts';
 
-test('a search visits each topic that stays exactly once, whatever comes and goes meanwhile', () => {
+test('a search visits each topic that stays exactly once, whatever comes and goes meanwhile', async () => {
   const addresses = fc.array(address, { minLength: 20, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(addresses, addresses, fc.oneof(filter, fc.constant('#')), (staying, changing, wanted) => {
       const tree = new TopicTree<string>();
       const others = changing.filter((one) => !staying.includes(one));

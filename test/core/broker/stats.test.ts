@@ -7,8 +7,8 @@ import { endQueues, op } from './random-ops.ts';
 
 const batches = fc.array(fc.array(op, { minLength: 1, maxLength: 6 }), { maxLength: 25 });
 
-test('counts are those of a walk through all sessions, and of a server that loads the same state', () => {
-  fc.assert(
+test('counts are those of a walk through all sessions, and of a server that loads the same state', async () => {
+  await fc.assert(
     fc.property(batches, fc.array(fc.boolean()), (all, moments) => {
       const committer = new Committer();
       const store = new MemoryStore();
@@ -32,8 +32,8 @@ test('counts are those of a walk through all sessions, and of a server that load
   );
 });
 
-test('nothing is counted any more when everybody has gone', () => {
-  fc.assert(
+test('nothing is counted any more when everybody has gone', async () => {
+  await fc.assert(
     fc.property(batches, batches, (stored, all) => {
       const before = new Committer();
       const store = new MemoryStore();

@@ -30,8 +30,8 @@ test('a stored page still names messages that were settled and are gone; only th
   expect(textsIn(store)).toEqual(['m2']);
 });
 
-test('whatever has happened, everything that waits in a queue is found in the store', () => {
-  fc.assert(
+test('whatever has happened, everything that waits in a queue is found in the store', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.array(op, { minLength: 1, maxLength: 6 }), fc.boolean())), (steps) => {
       const { broker, store } = pagedBroker();
       const committer = new Committer(broker);

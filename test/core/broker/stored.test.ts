@@ -26,16 +26,16 @@ import { op } from './random-ops.ts';
 
 const batches = fc.array(fc.array(op, { minLength: 1, maxLength: 6 }), { maxLength: 25 });
 
-test('operations come out of their bytes as they went in', () => {
-  fc.assert(
+test('operations come out of their bytes as they went in', async () => {
+  await fc.assert(
     fc.property(fc.array(op), (ops) => {
       expect([...decodeOps(bodyOf(...ops))]).toEqual(ops);
     }),
   );
 });
 
-test('two servers that apply the same entries have the same state and report the same, whichever clients are connected where (PROTOCOL.md §1)', () => {
-  fc.assert(
+test('two servers that apply the same entries have the same state and report the same, whichever clients are connected where (PROTOCOL.md §1)', async () => {
+  await fc.assert(
     fc.property(batches, fc.array(fc.nat(4)), (all, moments) => {
       const active = new Committer();
       const passive = new Committer();
@@ -99,8 +99,8 @@ test('subscriptions have the same order on both servers, whatever other subscrip
 /** A server knows only about its own subscribers. */
 const shared = (outcome: OpOutcome): unknown => (outcome.type === 'published' ? outcome.type : outcome);
 
-test('a state loaded from what checkpoints stored is the state, and goes on as the other does (PROTOCOL.md §1)', () => {
-  fc.assert(
+test('a state loaded from what checkpoints stored is the state, and goes on as the other does (PROTOCOL.md §1)', async () => {
+  await fc.assert(
     fc.property(batches, batches, fc.array(fc.boolean()), (before, after, moments) => {
       const first = new Committer();
       const store = new MemoryStore();

@@ -19,8 +19,8 @@ const versions: readonly (readonly [string, ProtocolLevel])[] = [
 ];
 
 for (const [version, level] of versions)
-  test(`${version}: packets that another implementation made are read as it meant them, however the network cuts them`, () => {
-    fc.assert(
+  test(`${version}: packets that another implementation made are read as it meant them, however the network cuts them`, async () => {
+    await fc.assert(
       fc.property(
         conversation(level),
         fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 60 }),
@@ -33,8 +33,8 @@ for (const [version, level] of versions)
     );
   });
 
-test('whatever comes, the decoder gives packets or a violation, and never anything else', () => {
-  fc.assert(
+test('whatever comes, the decoder gives packets or a violation, and never anything else', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         decodeAll([Buffer.from(bytes)]);
@@ -131,7 +131,7 @@ test('what goes along with a message tells whether its payload is text', () => {
   expect(saying('03 0001 61 26 0001 6b 0002 0101 09 0002 0101 01 01')).toBe(true);
 });
 
-test('a payload is UTF-8 if a decoder that refuses what is ill-formed takes it', () => {
+test('a payload is UTF-8 if a decoder that refuses what is ill-formed takes it', async () => {
   const strict = new TextDecoder('utf-8', { fatal: true });
   const isTaken = (bytes: Uint8Array): boolean => {
     try {
@@ -145,7 +145,7 @@ test('a payload is UTF-8 if a decoder that refuses what is ill-formed takes it',
     fc.constantFrom('a', '\0', 'ü', '漢', '😀', '\ufeff', '\ufffd').map((text) => Buffer.from(text)),
     fc.constantFrom('ff', 'c3', 'eda080', 'c080', 'f4908080', 'e6bc').map((text) => Buffer.from(text, 'hex')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 5 }), (pieces) => {
       const bytes = Buffer.concat(pieces);
       expect(isUtf8(bytes)).toBe(isTaken(bytes));

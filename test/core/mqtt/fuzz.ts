@@ -30,17 +30,17 @@ export type FuzzTally = {
 };
 
 /** Decodes `packets` mutated packets. `progress`: called regularly. */
-export function fuzz(
+export async function fuzz(
   seed: number,
   packets: number,
   progress: (tally: FuzzTally) => void = () => undefined,
-): FuzzTally {
+): Promise<FuzzTally> {
   const random = new SimRandom(seed);
   const tally: FuzzTally = { packets: 0, accepted: 0, violations: new Map(), findings: [] };
-  let corpus = corpusFrom(seed);
+  let corpus = await corpusFrom(seed);
   while (tally.packets < packets && tally.findings.length < 10) {
     if (tally.packets % 20_000 === 0 && tally.packets > 0) {
-      corpus = corpusFrom(seed + tally.packets);
+      corpus = await corpusFrom(seed + tally.packets);
       progress(tally);
     }
     tryOne(random, corpus, tally);

@@ -12,13 +12,18 @@ export type Corpus = readonly Readonly<{
 }>[];
 
 /** Packets that another implementation makes. */
-export function corpusFrom(seed: number): Corpus {
-  return ([4, 5] as const).map((level) => {
-    const bytes = (arbitrary: fc.Arbitrary<Pair>, numRuns: number): Buffer[] =>
-      fc.sample(arbitrary, { seed, numRuns }).map(([packet]) => generate(packet, { protocolVersion: level }));
-    return { level, hello: bytes(connected(level), 200), others: bytes(afterConnect(level), 1000) };
+export const corpusFrom = (seed: number): Promise<Corpus> =>
+  Array.fromAsync([4, 5] as const, async (level) => {
+    const bytes = async (arbitrary: fc.Arbitrary<Pair>, numRuns: number): Promise<Buffer[]> =>
+      (await fc.sample(arbitrary, { seed, numRuns })).map(([packet]) =>
+        generate(packet, { protocolVersion: level }),
+      );
+    return {
+      level,
+      hello: await bytes(connected(level), 200),
+      others: await bytes(afterConnect(level), 1000),
+    };
   });
-}
 
 const TELLING = [0x00, 0x01, 0x02, 0x04, 0x7f, 0x80, 0x81, 0xc0, 0xed, 0xff];
 

@@ -97,8 +97,8 @@ const explained = ({
 for (const level of [4, 5] as const) {
   const version = level === 4 ? 'MQTT 3.1.1' : 'MQTT 5';
 
-  test(`${version}: a PUBLISH is read by another implementation as it was meant, and is as long as was said before`, () => {
-    fc.assert(
+  test(`${version}: a PUBLISH is read by another implementation as it was meant, and is as long as was said before`, async () => {
+    await fc.assert(
       fc.property(
         fc.record({
           address: fc.oneof(
@@ -163,10 +163,10 @@ for (const level of [4, 5] as const) {
   });
 }
 
-test('packets for many clients are those that each would have been given alone', () => {
+test('packets for many clients are those that each would have been given alone', async () => {
   const publishCache = new PublishCache();
   const messages = Array.from({ length: 40 }, (_, n) => content(`a/${n % 7}`, 'm'.repeat(n * 110), '01 01'));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({
@@ -205,8 +205,8 @@ test('with QoS 0 all clients get the same bytes, until the messages are let go o
   expect(many.publish(message, marks())).not.toBe(first);
 });
 
-test('MQTT 5: acknowledgements are read by another implementation as they were meant', () => {
-  fc.assert(
+test('MQTT 5: acknowledgements are read by another implementation as they were meant', async () => {
+  await fc.assert(
     fc.property(
       fc
         .constantFrom('puback', 'pubrec', 'pubrel', 'pubcomp')
@@ -221,9 +221,9 @@ test('MQTT 5: acknowledgements are read by another implementation as they were m
   );
 });
 
-test('MQTT 5: SUBACK and UNSUBACK have a reason for each filter [MQTT5-3.9.3-1, MQTT5-3.11.3-1]', () => {
+test('MQTT 5: SUBACK and UNSUBACK have a reason for each filter [MQTT5-3.9.3-1, MQTT5-3.11.3-1]', async () => {
   for (const type of ['suback', 'unsuback'] as const)
-    fc.assert(
+    await fc.assert(
       fc.property(
         packetId,
         fc.array(reasonOf(type), { minLength: 1, maxLength: 200 }),

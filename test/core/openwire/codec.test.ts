@@ -73,8 +73,8 @@ const headers = fc.record({
   properties: entries,
 });
 
-test('a message keeps its body, headers and types, however its bytes are split', () => {
-  fc.assert(
+test('a message keeps its body, headers and types, however its bytes are split', async () => {
+  await fc.assert(
     fc.property(body, headers, fc.integer({ min: 1, max: 500 }), (content, fields, step) => {
       const stored = throughStore({ ...content, ...fields, contentType: null, expiration: 0 }, false);
       const id = deliveryIdOf(stored, () => 'ID:lockstep:1:0', 1);
@@ -131,9 +131,9 @@ function passedOn(fields: Partial<OpenWireMessage>, change: Partial<JmsMessage> 
   return { stored, ...decoder.next() };
 }
 
-test('a text keeps its bytes between OpenWire clients, in a body, a map, a stream and a property', () => {
+test('a text keeps its bytes between OpenWire clients, in a body, a map, a stream and a property', async () => {
   const samples = fc.constantFrom('4dfc6c', 'f09f9880', 'eda0bd', '00', 'c080').map(hex);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(bytes, samples), (sent) => {
       const value = Buffer.concat([hex('09 00'), Buffer.of(sent.length), sent]);
       const entry = Buffer.concat([hex('0001 6b'), value]);

@@ -22,8 +22,8 @@ describe('rule Ack', () => {
     expect(requiredSet({ primary: P }, [])).toEqual(new Set([P]));
   });
 
-  test('an entry is committed when it is durable on every required store, and on no account earlier', () => {
-    fc.assert(
+  test('an entry is committed when it is durable on every required store, and on no account earlier', async () => {
+    await fc.assert(
       fc.property(fc.nat(50), fc.option(fc.nat(50)), fc.boolean(), (p, s, needsBoth) => {
         const durable = new Map([[P, seq(p)], ...(s === null ? [] : [[S, seq(s)] as const])]);
         const committed = committedSeq(durable, needsBoth ? new Set([P, S]) : new Set([P]));
@@ -191,7 +191,7 @@ describe('rule Turn', () => {
     expect(first({ share: { kind: 'unreachable' } }, { share: { kind: 'unreachable' } })).toEqual([]);
   });
 
-  test('both servers work out the same, whatever their hellos say', () => {
+  test('both servers work out the same, whatever their hellos say', async () => {
     const some = fc.record({
       wasPassive: fc.boolean(),
       seq: fc.nat(3),
@@ -207,7 +207,7 @@ describe('rule Turn', () => {
         store: store(name, { stamp: stamp(4, s.seq), isComplete: s.isComplete }),
         ...(s.reaches ? {} : { share: { kind: 'unreachable' as const } }),
       });
-    fc.assert(
+    await fc.assert(
       fc.property(some, some, (p, s) => {
         const [a, b] = [made('primary', p), made('secondary', s)];
         expect(turnOrder(a, b)).toEqual(turnOrder(b, a));

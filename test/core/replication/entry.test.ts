@@ -51,8 +51,8 @@ test('the running checksum tells two histories apart, also where their last entr
   }
 });
 
-test('random bytes are no entry (property)', () => {
-  fc.assert(
+test('random bytes are no entry (property)', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: ENTRY_HEAD_BYTES, maxLength: 200 }), (bytes) => {
       expect(readEntry(Buffer.from(bytes), 0).kind).not.toBe('entry');
     }),
@@ -81,9 +81,9 @@ test('an entry follows only densely, on its own predecessor, and its epoch rises
   expect(positionAfter(risen, new SampleEntries(after).claim(5))).toBe('a claim of epoch 5 after epoch 5');
 });
 
-test('the pairs of a chunk read back as they were put (property)', () => {
+test('the pairs of a chunk read back as they were put (property)', async () => {
   const pair = fc.tuple(fc.uint8Array(), fc.uint8Array());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pair), (pairs) => {
       const chunk = new ByteWriter();
       for (const [key, value] of pairs) putKeyValue(chunk, key, value);

@@ -222,8 +222,8 @@ function partsOf({
 const entriesOf = (parts: readonly Part[]): Entry[] =>
   parts.flatMap(([number, id, length]) => Array.from({ length }, (): Entry => [number, id]));
 
-test('the common point is the last entry up to which both journals are the same (Tail, property)', () => {
-  fc.assert(
+test('the common point is the last entry up to which both journals are the same (Tail, property)', async () => {
+  await fc.assert(
     fc.property(runs, (run) => {
       const [mine, theirs] = partsOf(run);
       const [a, b] = [entriesOf(mine), entriesOf(theirs)];
@@ -236,9 +236,9 @@ test('the common point is the last entry up to which both journals are the same 
   );
 });
 
-test('whatever the bounds, a common point is held by both and nothing applied lies beyond it (Tail, property)', () => {
+test('whatever the bounds, a common point is held by both and nothing applied lies beyond it (Tail, property)', async () => {
   const bound = fc.integer({ min: 0, max: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(runs, bound, bound, bound, (run, servingFirst, joinerFirst, applied) => {
       const [mine, theirs] = partsOf(run);
       const [a, b] = [

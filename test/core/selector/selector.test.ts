@@ -166,11 +166,11 @@ function isLike(text: readonly string[], pattern: readonly string[]): boolean {
   return row.at(-1) === true;
 }
 
-test('LIKE agrees with its definition, also for patterns of several words', () => {
+test('LIKE agrees with its definition, also for patterns of several words', async () => {
   const character = fc.constantFrom('a', 'a', 'b', '%', '😀');
   const kept = fc.constantFrom('same', 'same', 'same', 'same', 'same', 'same', '_', '%');
   const results = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(character, kept), { maxLength: 80, size: 'max' }),
       fc.nat(90),
@@ -191,7 +191,7 @@ test('LIKE agrees with its definition, also for patterns of several words', () =
 /** `rank`: its precedence. `value`: 0 false, 1 unknown, 2 true, so that AND is the minimum and OR the maximum. */
 type Condition = Readonly<{ text: string; rank: number; value: number }>;
 
-test('any condition with only the necessary parentheses has the value of three-valued logic', () => {
+test('any condition with only the necessary parentheses has the value of three-valued logic', async () => {
   const within = ({ text, rank }: Condition, outer: number): string => (rank < outer ? `(${text})` : text);
   const { condition } = fc.letrec<{ condition: Condition }>((tie) => ({
     condition: fc.oneof(
@@ -209,7 +209,7 @@ test('any condition with only the necessary parentheses has the value of three-v
       })),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(condition, ({ text, value }) => truthOf(text) === [false, null, true][value]),
     SEEDED,
   );
@@ -222,7 +222,7 @@ test('a long pattern costs little for a short text', () => {
   expect(stepsFor('b'.repeat(9_000))).toBe(stepsFor('b'.repeat(4_001)));
 });
 
-test('a selector means the same for a queue, and matches only messages with one of its IDs', () => {
+test('a selector means the same for a queue, and matches only messages with one of its IDs', async () => {
   const name = fc.constantFrom('JMSCorrelationID', 'JMSCorrelationID', 'JMSMessageID', 'other');
   const form = fc.constantFrom(
     "$ = 'a'",
@@ -262,7 +262,7 @@ test('a selector means the same for a queue, and matches only messages with one 
     const isSelected = selector.matches((field) => fields[field] ?? null);
     expect([isSelected, isSelected && hasId]).toEqual(Array(2).fill(matches(text, fields, 'revised')));
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test('comparisons that are joined by OR count as one only for a queue', () => {

@@ -33,29 +33,32 @@ function decode(version: StompVersion, stream: Buffer, step: number): StompFrame
   return found;
 }
 
-test.each(STOMP_VERSIONS)('in version %s, no text changes the number of frames and headers', (version) => {
-  fc.assert(
-    fc.property(frames, fc.integer({ min: 1, max: 200 }), (drafts, step) => {
-      const sent = drafts.map((one) =>
-        one.body.includes(0)
-          ? { ...one, headers: [...one.headers, ['content-length', `${one.body.length}`] as const] }
-          : one,
-      );
-      const stream = Buffer.concat(
-        sent.flatMap(({ headers, body, after }) => [
-          encodeStompFrame(version, 'SEND', headers, body),
-          Buffer.from(after),
-        ]),
-      );
-      // Only 1.2 can carry every character but NUL.
-      const essence = ({ headers, body }: Pick<StompFrame, 'headers' | 'body'>) => [
-        body,
-        version === '1.2' ? headers.flat().map((one) => one.replaceAll('\0', ' ')) : headers.length,
-      ];
-      expect(decode(version, stream, step).map(essence)).toEqual(sent.map(essence));
-    }),
-  );
-});
+test.each(STOMP_VERSIONS)(
+  'in version %s, no text changes the number of frames and headers',
+  async (version) => {
+    await fc.assert(
+      fc.property(frames, fc.integer({ min: 1, max: 200 }), (drafts, step) => {
+        const sent = drafts.map((one) =>
+          one.body.includes(0)
+            ? { ...one, headers: [...one.headers, ['content-length', `${one.body.length}`] as const] }
+            : one,
+        );
+        const stream = Buffer.concat(
+          sent.flatMap(({ headers, body, after }) => [
+            encodeStompFrame(version, 'SEND', headers, body),
+            Buffer.from(after),
+          ]),
+        );
+        // Only 1.2 can carry every character but NUL.
+        const essence = ({ headers, body }: Pick<StompFrame, 'headers' | 'body'>) => [
+          body,
+          version === '1.2' ? headers.flat().map((one) => one.replaceAll('\0', ' ')) : headers.length,
+        ];
+        expect(decode(version, stream, step).map(essence)).toEqual(sent.map(essence));
+      }),
+    );
+  },
+);
 
 test('lines may end with CR LF, and a body without an end is refused at the limit', () => {
   expect(decode('1.2', Buffer.from('SEND\r\na:b:c\r\n\r\nx\0'), 1)).toMatchObject([

@@ -78,7 +78,7 @@ test('capabilities name a kind, and a temporary destination has an address for i
   expect([name, addressText(address, NAMING)]).toEqual(['temp/7', 'temp-queue://7']);
 });
 
-test('an accepted address is valid in MQTT, and the text that the client gets back means the same', () => {
+test('an accepted address is valid in MQTT, and the text that the client gets back means the same', async () => {
   const start = fc.constantFrom(
     '',
     'queue://',
@@ -95,7 +95,7 @@ test('an accepted address is valid in MQTT, and the text that the client gets ba
     topicPrefix: fc.constantFrom('', 'office/'),
   });
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(start, fc.array(part, { maxLength: 5 }), naming, (prefix, parts, chosen) => {
       const first = parseAddress(prefix + parts.join(''), null, 'receive', chosen);
       if ('why' in first) return;

@@ -251,14 +251,14 @@ test.each([
   expect([mqttView(content).contentType, bytes.equals(content.payload)]).toEqual([ENCODED, true]);
 });
 
-test('any JSON in a map or list reaches MQTT as the same JSON', () => {
+test('any JSON in a map or list reaches MQTT as the same JSON', async () => {
   const valueOf = (json: unknown): AmqpValue => {
     if (typeof json === 'number') return amqp.double(json);
     if (Array.isArray(json)) return amqp.list(json.map(valueOf));
     if (typeof json !== 'object' || json === null) return json as string | boolean | null;
     return amqp.map(Object.entries(json).map(([key, each]) => [key, valueOf(each)]));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 5 }), (json) => {
       expect(asMqtt(valueBody(valueOf([json]))).payload).toBe(JSON.stringify([json]));
     }),
@@ -266,7 +266,7 @@ test('any JSON in a map or list reaches MQTT as the same JSON', () => {
   );
 });
 
-test('an MQTT message that an AMQP client sends back is the same message', () => {
+test('an MQTT message that an AMQP client sends back is the same message', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'é', '😀', ' ', '-'), maxLength: 300, size: 'medium' });
   const named = fc.record({
     contentType: fc.constantFrom(null, 'application/json'),
@@ -274,7 +274,7 @@ test('an MQTT message that an AMQP client sends back is the same message', () =>
     correlationData: fc.uint8Array({ maxLength: 20 }),
     user: fc.uniqueArray(fc.record({ name: text, value: text }), { selector: ({ name }) => name }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(named, fc.uint8Array({ maxLength: 600, size: 'max' }), (properties, payload) => {
       const content = mqttContent(properties, { payload });
       const back = toMqtt(amqpContent(delivered(new Message({ seq: 0, index: 0 }, content))));

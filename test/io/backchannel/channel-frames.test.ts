@@ -76,8 +76,8 @@ function withoutShortcut(bytes: Buffer): Frame | null {
   }
 }
 
-test('the frames of an entry take the shortcut, and mean the same to every release', () => {
-  fc.assert(
+test('the frames of an entry take the shortcut, and mean the same to every release', async () => {
+  await fc.assert(
     fc.property(frameOfEntry, frameOfEntry, (frame, ofOtherSession) => {
       const bytes = frameBytes(frame);
       expect(entryFrameFrom(bytes)).toEqual(frame);
@@ -89,8 +89,8 @@ test('the frames of an entry take the shortcut, and mean the same to every relea
   );
 });
 
-test('the shortcut reads a damaged frame as msgpack does', () => {
-  fc.assert(
+test('the shortcut reads a damaged frame as msgpack does', async () => {
+  await fc.assert(
     fc.property(frameOfEntry, fc.nat(), fc.nat(255), (frame, place, byte) => {
       const bytes = frameBytes(frame);
       const at = place % bytes.length;
@@ -126,14 +126,14 @@ test('numbers that are not whole, and words that are none of ours, are refused',
   expect(readFrame({ type: 'hello', hello: { ...hello, server: 'tertiary' } })).toBe(null);
 });
 
-test('whatever the bytes, reading them neither throws nor makes a frame up', () => {
-  fc.assert(
+test('whatever the bytes, reading them neither throws nor makes a frame up', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => frameFrom(Buffer.from(bytes)) === null),
   );
-  fc.assert(fc.property(fc.anything(), (value) => readFrame(value) === null));
+  await fc.assert(fc.property(fc.anything(), (value) => readFrame(value) === null));
   // Changes some bytes of valid frames. The result must be a frame or nothing, without an exception.
   const bytes = Object.values(sampleFrames).map(frameBytes);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...bytes), fc.nat(), fc.nat(255), (good, at, byte) => {
       const bad = Buffer.from(good);
       bad[at % bad.length] = byte;

@@ -126,7 +126,7 @@ test.each(['\x10\x10\x00\x04MQTT', 'GET /mqtt HTTP/1.1\r\n', '\x16\x03\x01', '\r
   },
 );
 
-test('whatever comes is read, refused or waited for; never longer than the bound, never beyond what is there', () => {
+test('whatever comes is read, refused or waited for; never longer than the bound, never beyond what is there', async () => {
   const seeds = [
     header({ family: 0x11, body: TCP4 }),
     header({ family: 0x21, body: TCP6 }),
@@ -144,7 +144,7 @@ test('whatever comes is read, refused or waited for; never longer than the bound
       for (const [at, value] of changes) if (at < bytes.length) bytes[at] = value;
       return bytes.subarray(0, Math.max(1, bytes.length - length));
     });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         mutated,
@@ -167,12 +167,12 @@ test('whatever comes is read, refused or waited for; never longer than the bound
   );
 });
 
-test('a header that was written is read again, whatever the addresses, ports and fields', () => {
+test('a header that was written is read again, whatever the addresses, ports and fields', async () => {
   const address = fc.oneof(
     fc.uint8Array({ minLength: 4, maxLength: 4 }),
     fc.uint8Array({ minLength: 16, maxLength: 16 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(address, fc.nat(65_535), fc.uint8Array({ maxLength: 200 }), (from, port, fields) => {
       const body = Buffer.concat([from, Buffer.alloc(from.length), ports(port, 1883), fields]);
       const bytes = header({ family: from.length === 4 ? 0x11 : 0x21, body });

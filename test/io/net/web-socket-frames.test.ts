@@ -12,10 +12,10 @@ const payloads = fc
   .tuple(fc.oneof(fc.nat(130), fc.integer({ min: 65_533, max: 65_538 })), fc.uint8Array({ minLength: 1 }))
   .map(([length, pattern]) => Buffer.alloc(length, pattern));
 
-test('the payload and the pings are the same wherever the chunks end', () => {
+test('the payload and the pings are the same wherever the chunks end', async () => {
   const fragments = fc.array(fc.record({ payload: payloads, isLast: fc.boolean(), hasPing: fc.boolean() }));
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 15 }), fc.integer({ min: 1, max: 70_000 })));
-  fc.assert(
+  await fc.assert(
     fc.property(fragments, sizes, (sent, chunkSizes) => {
       let wire = Buffer.concat(
         sent.flatMap(({ payload, isLast, hasPing }, n) => [

@@ -222,7 +222,7 @@ for (const { count, tags } of forms(60, 200))
         ...STEPS.map((name, n) => ({ weight: WEIGHTS[n] ?? 1, arbitrary: fc.constant(name) })),
       );
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(step, { maxLength: 150, size: 'max' }),
           fc.nat(30),
           async (steps, checkpointAfter) => {

@@ -108,7 +108,7 @@ test('consumers get the same messages in the same order as without an index', as
     groupId: fc.constantFrom(null, 'a', 'b'),
     delay: fc.constantFrom(0, 0, 150),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 30, maxLength: 30 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 30, maxLength: 30 }), async (steps) => {
     const run = async (bytesMax: number): Promise<unknown> => {
       const server = await DestinationServer.start();
       server.broker.groupDispatch.idIndexes.bytesMax = bytesMax;

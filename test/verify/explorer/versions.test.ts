@@ -19,8 +19,8 @@ const versions = fc
     return { highest, all };
   });
 
-test('renamed versions keep their order, their kind, and their distance above the highest on the share (Write)', () => {
-  fc.assert(
+test('renamed versions keep their order, their kind, and their distance above the highest on the share (Write)', async () => {
+  await fc.assert(
     fc.property(versions, ({ highest, all }) => {
       const names =
         renamingOf(setOf(all), highest) ?? all.reduce<number[]>((same, v) => ((same[v] = v), same), []);

@@ -55,7 +55,7 @@ for (const { count, tags } of forms(200, 5_000)) {
   test(`${count} odd forwards are refused, or can be used`, { tags, timeout: 1_800_000 }, async () => {
     const { port, taken } = await destination();
     const seen = { refused: 0, read: 0, used: 0 };
-    const holds = fc.asyncProperty(oddForward(port), oddMessage, async (given, { topic, payload }) => {
+    const holds = fc.property(oddForward(port), oddMessage, async (given, { topic, payload }) => {
       const found = await checked({ forwards: { odd: given } });
       expect(JSON.stringify(found.issues)).not.toContain(TOKEN);
       if (found.issues.some(isFatalIssue)) return void (seen.refused += 1);
@@ -79,7 +79,7 @@ for (const { count, tags } of forms(200, 5_000)) {
     `${count} odd queues are refused, or declared as the profile has them`,
     { tags, timeout: 1_800_000 },
     async () => {
-      const holds = fc.asyncProperty(oddQueue, async ([name, given]) => {
+      const holds = fc.property(oddQueue, async ([name, given]) => {
         const found = await checked({ queues: Object.fromEntries([[name, given]]) });
         if (found.issues.some(isFatalIssue)) return;
         const queues = queuesFrom(profileIn(found, '/').queues);

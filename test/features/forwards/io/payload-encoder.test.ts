@@ -28,8 +28,8 @@ test('a payload is JSON exactly if JSON.parse says so, wherever a slice ends', a
     const bytes = cut === null ? payload : Buffer.concat([Buffer.alloc(SLICE_BYTES - cut, ' '), payload]);
     expect(await new PayloadEncoder().formatOf(messageWith(1, bytes))).toBe(formatByParse(bytes));
   };
-  await fc.assert(fc.asyncProperty(oddPayloads, fc.constant(null), check), { seed: 1, numRuns: 6_000 });
-  await fc.assert(fc.asyncProperty(oddPayloads, fc.nat(12), check), { seed: 2, numRuns: 300 });
+  await fc.assert(fc.property(oddPayloads, fc.constant(null), check), { seed: 1, numRuns: 6_000 });
+  await fc.assert(fc.property(oddPayloads, fc.nat(12), check), { seed: 2, numRuns: 300 });
 });
 
 test('a path finds what it finds in the parsed value', async () => {
@@ -48,7 +48,7 @@ test('a path finds what it finds in the parsed value', async () => {
   };
   const paths = fc.array(fc.array(names, { maxLength: 3 }), { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(value, paths, fc.nat(1), async (tree, wanted, indent) => {
+    fc.property(value, paths, fc.nat(1), async (tree, wanted, indent) => {
       const bytes = Buffer.from(JSON.stringify(tree, null, indent).replace('é', '\\u00e9'));
       const found = await new JsonPaths(wanted).findIn(bytes);
       const parts = found.kind === 'json' ? found.parts : [];

@@ -266,7 +266,7 @@ test('patterns with signs that mean nothing here, and several in one text, are w
   expect(of(...all).map(({ found, isWarning }) => isWarning === true && found)).toEqual(all);
 });
 
-test('addresses change places, whole ones only, and swapping twice changes nothing', () => {
+test('addresses change places, whole ones only, and swapping twice changes nothing', async () => {
   const swap = addressSwapper([
     { primary: '10.0.0.1', secondary: '10.0.0.2' },
     { primary: 'a.example.org', secondary: 'b' },
@@ -291,7 +291,7 @@ test('addresses change places, whole ones only, and swapping twice changes nothi
     ',',
     '/',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
       const text = pieces.join('');
       expect(swap(swap(text))).toBe(text);
