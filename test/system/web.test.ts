@@ -57,7 +57,7 @@ test('after a busy day, the first page takes 45 kB at most, and all files of the
     return files.reduce((sum, file) => sum + gzipSync(file).length, 0);
   };
   expect(await sizeOf(false)).toBeLessThan(100_000);
-  expect(await sizeOf(true)).toBeLessThan(38_000);
+  expect(await sizeOf(true)).toBeLessThan(45_000);
 });
 
 test('through a killed server the page goes on with the other one, and nothing is empty meanwhile', async () => {
