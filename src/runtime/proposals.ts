@@ -3,6 +3,7 @@
  * part of a journal entry, is committed (rule Ack) and is applied. Only then does its proposer get the outcome.
  * Source: PROTOCOL.md §2 Ack.
  */
+import type { Cancel } from '../base/index.ts';
 import type { HasActor, Op, OpOutcome } from '../core/broker/index.ts';
 
 /** Stands for a connection or session that may wait for each answer before it sends again. Group commit waits for those. */
@@ -57,4 +58,6 @@ export interface Pipeline extends Proposals {
   proposeTogether(ops: readonly Op[], done: (outcomes: readonly OpOutcome[]) => void): void;
   /** Resolves when everything proposed so far is committed, or this server is no longer active. */
   idle(): Promise<void>;
+  /** Calls `then` in a later turn, once this server is not active, so that no proposal can get its outcome. */
+  whenInactive(then: () => void): Cancel;
 }

@@ -148,7 +148,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => recorder.close());
   const emit = (payload: EventPayload): void => void recorder.emit(payload);
   closeLater(() => metadata.close());
-  const changes = new MetadataUpdates(metadata, clock);
+  const changes = new MetadataUpdates(metadata, { replication: opened.replication, clock });
   const guard = new CheckGuard(clock, log);
   const common = { profile, running, pair, rpc, metadata, changes, recorder, guard, clock, random, log };
   const repositories = openRepositories({ ...common, backlog: deps.backlog });
@@ -169,7 +169,7 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
       opened.setDurableSubscriptions(durableSubscriptions);
       if (!isDeepStrictEqual([queues, queueSettings], [previous.queues, previous.queueSettings]))
         await withCommitTimeout(
-          clock,
+          { replication: opened.replication, clock },
           opened.setQueues(profileQueues({ queues, virtualTopics }), queueSettings),
         );
     },

@@ -11,29 +11,35 @@ import { accessApiErrors } from './errors.ts';
 /** Longer than a commit takes if the other server fails and has to be removed from the record. */
 export const COMMIT_MS_MAX = 30_000;
 
-/** `work` never settles if this server stops being active before the change is committed. */
-export function withCommitTimeout<T>(clock: Clock, work: Promise<T>): Promise<T | 'unconfirmed'> {
-  return new Promise((resolve, reject) => {
-    const cancel = clock.after(COMMIT_MS_MAX, () => resolve('unconfirmed'));
-    work.then(resolve, reject).finally(cancel);
-  });
+export type CommitDeps = Readonly<{ replication: Pick<Replication, 'pipeline'>; clock: Clock }>;
+
+/** Also gives up when this server stops being active, because `work` would never settle then. */
+export function withCommitTimeout<T>(
+  { replication, clock }: CommitDeps,
+  work: Promise<T>,
+): Promise<T | 'unconfirmed'> {
+  const { promise: givenUp, resolve } = Promise.withResolvers<'unconfirmed'>();
+  const giveUp = (): void => resolve('unconfirmed');
+  const waits = [clock.after(COMMIT_MS_MAX, giveUp), replication.pipeline.whenInactive(giveUp)];
+  return Promise.race([work, givenUp]).finally(() => waits.forEach((cancel) => cancel()));
 }
 
-type CommitDeps = Readonly<{ replication: Pick<Replication, 'pipeline'>; clock: Clock }>;
-
 /** Proposes an operation, and returns its outcome. */
-export const commit = ({ replication, clock }: CommitDeps, op: Op): Promise<OpOutcome | 'unconfirmed'> =>
-  withCommitTimeout(clock, new Promise<OpOutcome>((resolve) => replication.pipeline.propose(op, resolve)));
+export const commit = (deps: CommitDeps, op: Op): Promise<OpOutcome | 'unconfirmed'> =>
+  withCommitTimeout(
+    deps,
+    new Promise<OpOutcome>((resolve) => deps.replication.pipeline.propose(op, resolve)),
+  );
 
 /** Proposes operations in one entry, which meet exactly the state that `decide` has seen. */
 export const commitExclusive = (
-  { replication, clock }: CommitDeps,
+  deps: CommitDeps,
   decide: () => readonly Op[],
 ): Promise<'committed' | 'unconfirmed'> =>
   withCommitTimeout(
-    clock,
+    deps,
     new Promise<'committed'>((resolve) =>
-      replication.pipeline.proposeExclusive(decide, () => resolve('committed')),
+      deps.replication.pipeline.proposeExclusive(decide, () => resolve('committed')),
     ),
   );
 

@@ -3,18 +3,17 @@
  * the same time don't undo each other's changes.
  */
 import type { ApiRefusal } from '../admin/index.ts';
-import type { Clock } from '../base/index.ts';
 import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
-import { withCommitTimeout, unconfirmedResult } from './commit-timeout.ts';
+import { withCommitTimeout, unconfirmedResult, type CommitDeps } from './commit-timeout.ts';
 
 export class MetadataUpdates {
   readonly #metadata: Pick<ReplicatedMetadata, 'write'>;
-  readonly #clock: Clock;
+  readonly #deps: CommitDeps;
   readonly #last = new Map<string, Promise<unknown>>();
 
-  constructor(metadata: Pick<ReplicatedMetadata, 'write'>, clock: Clock) {
+  constructor(metadata: Pick<ReplicatedMetadata, 'write'>, deps: CommitDeps) {
     this.#metadata = metadata;
-    this.#clock = clock;
+    this.#deps = deps;
   }
 
   /** Runs `change`, which reads and writes the value, after every earlier one for that key. */
@@ -30,6 +29,6 @@ export class MetadataUpdates {
   /** Returns null when both servers have stored the text. `forMs`: see `ReplicatedMetadata`. */
   async write(key: string, text: string, forMs: number | null = null): Promise<ApiRefusal | null> {
     const written = new Promise<void>((done) => this.#metadata.write(key, text, forMs, done));
-    return (await withCommitTimeout(this.#clock, written)) === 'unconfirmed' ? unconfirmedResult() : null;
+    return (await withCommitTimeout(this.#deps, written)) === 'unconfirmed' ? unconfirmedResult() : null;
   }
 }

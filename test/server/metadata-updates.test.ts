@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { ReplicatedMetadata } from '../../src/runtime/metadata/index.ts';
 import { MetadataUpdates } from '../../src/server/metadata-updates.ts';
 import { SimClock } from '../../src/verify/simulator/time/sim-clock.ts';
+import { STAYS_ACTIVE } from './api/endpoint-harness.ts';
 
 test('of two changes at once neither undoes the other, and one that is never committed is told as that', async () => {
   const clock = new SimClock();
@@ -14,7 +15,7 @@ test('of two changes at once neither undoes the other, and one that is never com
       text = next;
       done();
     });
-  const changes = new MetadataUpdates({ write }, clock);
+  const changes = new MetadataUpdates({ write }, { replication: STAYS_ACTIVE, clock });
   const add = (word: string) => changes.serialised('x', () => changes.write('x', `${text}${word}`));
   const both = Promise.all([add('a'), add('b')]);
   await clock.run(100);

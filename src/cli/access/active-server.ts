@@ -2,6 +2,7 @@
  * Sends commands and queries to the active server, whichever server the user has named. Also changes and lists users
  * and rules in this way.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   AdminError,
   InterruptedRequestError,
@@ -149,10 +150,14 @@ export async function readFromActive<T extends Readonly<{ isServing: boolean }>>
   return mine;
 }
 
+/** The pauses before a command is sent again that both servers have refused, as they do during a switchover. */
+const SWITCHOVER_PAUSES_MS: readonly number[] = [25, 50, 75, 100, 150, 200, 400];
+
 /** Sends a command to both servers in turn, because only the active one accepts it. */
 export async function sendToActive<T extends Readonly<{ kind: string; code?: string }>>(
   servers: Servers,
   request: (client: ServerClient) => Promise<T>,
+  [pauseMs, ...laterPauses] = SWITCHOVER_PAUSES_MS,
 ): Promise<T> {
   const { own, peer } = servers;
   const errors: AdminError[] = [];
@@ -172,7 +177,12 @@ export async function sendToActive<T extends Readonly<{ kind: string; code?: str
   // No server accepted. The error of a server that is responding is more useful than the refusal of the standby.
   const firstError = errors.find(({ code }) => code !== 'LS_ADMIN_SILENT');
   if (firstError !== undefined) throw firstError;
-  if (errors.length === 0 && standbyRefusal !== null) return standbyRefusal;
+  if (errors.length === 0 && standbyRefusal !== null) {
+    if (pauseMs === undefined) return standbyRefusal;
+    // Neither server has started the command, so it can't be done twice.
+    await sleep(pauseMs);
+    return sendToActive(servers, request, laterPauses);
+  }
   const isInterrupted = errors.some((error) => error instanceof InterruptedRequestError);
   const why = [
     isInterrupted

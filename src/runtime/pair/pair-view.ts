@@ -81,6 +81,11 @@ export abstract class PairView {
     return stepOf(this.snapshot);
   }
 
+  /** True while this server drains its clients for a switchover. */
+  get isHandingOver(): boolean {
+    return this.step === 'ACTIVE.draining';
+  }
+
   /**
    * True if this server is active but has acknowledged nothing for a second or longer, because it has lost
    * the peer and the record still names it (rule Shrink).

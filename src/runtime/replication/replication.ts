@@ -88,6 +88,8 @@ export class Replication {
   readonly #partial: PartialCopy;
   #cancelDiscard: Cancel = () => undefined;
   #leader: Leader | null = null;
+  /** Called when the claim ends. */
+  readonly #claimWaiters = new Set<() => void>();
   #follower: Follower | null = null;
   #leaving: Promise<void> = Promise.resolve();
   /**
@@ -145,6 +147,7 @@ export class Replication {
       proposeLater: (op, done) => this.#claim()?.gate.propose('proposeLater', op, done),
       flushPending: () => this.#claim()?.batches.flushPending(),
       idle: () => this.#claim()?.idle() ?? Promise.resolve(),
+      whenInactive: (then) => this.#whenInactive(then),
       pendingBytes: () => this.#claim()?.pendingBytes ?? 0,
       isBehind: () =>
         this.#checkpointer.isBehind() ||
@@ -346,6 +349,17 @@ export class Replication {
   closeEpoch(): void {
     this.#leader?.end();
     this.#leader = null;
+    for (const waiter of this.#claimWaiters) waiter();
+  }
+
+  #whenInactive(then: () => void): Cancel {
+    const waiter = (): void =>
+      this.#deps.clock.soon(() => {
+        if (this.#claimWaiters.delete(waiter)) then();
+      });
+    this.#claimWaiters.add(waiter);
+    if (this.#claim() === null) waiter();
+    return () => void this.#claimWaiters.delete(waiter);
   }
 
   join(session: ReplicationSession, record: ArbitrationRecord): void {

@@ -281,7 +281,7 @@ const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
   type === 'addUser' || type === 'addRule' || type === 'joinGroup';
 
 async function applyChange(server: ServerContext, body: Change, mayOpen: boolean): Promise<Report> {
-  const { broker, userRemoval, clock, log } = server;
+  const { broker, userRemoval, log } = server;
   const refusal = refusalOf(body, broker.access) ?? changeTooNew(server, body);
   if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
@@ -305,7 +305,7 @@ async function applyChange(server: ServerContext, body: Change, mayOpen: boolean
     if (body.type === 'addUser') await userRemoval.endOrphanedSessions(body.name);
     await (body.type === 'removeRule' && !mayOpen ? removeRules(server, [body.rule]) : propose(server, op));
   };
-  if ((await withCommitTimeout(clock, work())) === 'unconfirmed') return unconfirmedResult();
+  if ((await withCommitTimeout(server, work())) === 'unconfirmed') return unconfirmedResult();
   const isClosed = isClosedToAll(broker.access);
   if (isClosed && body.type === 'removeRule' && isClosingRule(body.rule))
     return refusedResult('LS_ACCESS_LAST_RULE', accessApiErrors.LS_ACCESS_LAST_RULE());
@@ -318,13 +318,13 @@ async function applyChange(server: ServerContext, body: Change, mayOpen: boolean
  * does not exist.
  */
 async function removed(server: ServerContext, name: string, unknown: ApiRefusal | null): Promise<Report> {
-  const { broker, userRemoval, clock, log } = server;
+  const { broker, userRemoval, log } = server;
   const rules = unknown === null ? userRemoval.rulesOf(name) : [];
   const work = async (): ReturnType<typeof userRemoval.endSessions> => {
     if (unknown === null) await removeRules(server, rules, [{ type: 'removeUser', name }]);
     return userRemoval.endSessions(name);
   };
-  const ended = await withCommitTimeout(clock, work());
+  const ended = await withCommitTimeout(server, work());
   if (ended === 'unconfirmed') return unconfirmedResult();
   if (unknown !== null && ended.sessions === 0) return unknown;
   const gone = { rules: rules.length, ...ended };

@@ -131,9 +131,9 @@ export async function refuseUnlessActive({
   pair,
   status,
 }: ServerContext): Promise<ApiRefusal | null> {
-  // Waits if this server is about to open its ports.
-  if (serves(pair.state))
-    await status.waitUntil(() => pair.takesClients || !serves(pair.state), COMMIT_MS_MAX);
+  // Waits if this server is about to open its ports, or to hand over. A command that has not started can be repeated.
+  const takesCommands = (): boolean => pair.takesClients && !pair.isHandingOver;
+  if (serves(pair.state)) await status.waitUntil(() => takesCommands() || !serves(pair.state), COMMIT_MS_MAX);
   if (pair.takesClients) return null;
   const me = profile.server;
   const why = accessApiErrors.LS_ACCESS_ELSEWHERE(me, pair.state, otherServer(me));

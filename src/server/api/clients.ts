@@ -67,7 +67,7 @@ const CLIENT_SHOWN_MAX = 200;
 /** Cuts a long name, which would push other events out of the log. */
 const truncateId = (clientId: string): string => clientId.slice(0, CLIENT_SHOWN_MAX);
 
-type Server = ListingDeps & Pick<ServerContext, 'clock' | 'log'>;
+type Server = ListingDeps & Pick<ServerContext, 'clock' | 'log' | 'replication'>;
 
 export const clientRow = z.object({
   clientId: z.string(),
@@ -391,7 +391,7 @@ async function unsubscribe(
   const prepared = refuseIfPrepared(server.broker, [durable]);
   if (prepared !== null) return prepared;
   const messages = durable.queue.length;
-  if ((await withCommitTimeout(server.clock, removeDurable(server, durable))) === 'unconfirmed')
+  if ((await withCommitTimeout(server, removeDurable(server, durable))) === 'unconfirmed')
     return unconfirmedResult();
   const who = describeClient(client.user, clientId);
   server.log.write({
@@ -477,7 +477,7 @@ async function endAndCommit(
     if (skipped === 0 && server.connections.isOpen) work.push(removeDurable(server, durable));
     else skipped += 1;
   });
-  return skipped === 0 && (await withCommitTimeout(server.clock, Promise.all(work))) !== 'unconfirmed';
+  return skipped === 0 && (await withCommitTimeout(server, Promise.all(work))) !== 'unconfirmed';
 }
 
 export function clientRowOf(

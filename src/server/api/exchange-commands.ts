@@ -66,7 +66,7 @@ export const exchangeCommandEndpoint = endpoint({
   event: (body) => ({ order: 'exchange', why: commandText(body).slice(0, 2_000) }),
   handle: async (server, body) => {
     const result =
-      requireCurrent(server, 'exchanges') ?? (await withCommitTimeout(server.clock, run(server, body)));
+      requireCurrent(server, 'exchanges') ?? (await withCommitTimeout(server, run(server, body)));
     return result === 'unconfirmed' ? unconfirmedResult() : result;
   },
 });

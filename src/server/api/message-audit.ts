@@ -14,7 +14,7 @@ export async function recordTally(
   await server.eventReplication.flush();
   const ended = server.queueMessages.endTally(tally);
   // Otherwise a takeover just after the answer would record the command again.
-  if (outcome.kind === 'done') await withCommitTimeout(server.clock, ended);
+  if (outcome.kind === 'done') await withCommitTimeout(server, ended);
 }
 
 /** Lets a server that becomes active record the commands that were in progress. */

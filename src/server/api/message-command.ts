@@ -49,7 +49,7 @@ export async function runMessageCommand<R extends Result>(
     work ??= begin(tally);
     if ('kind' in work) return (result = work);
     const { next, unconfirmed = unconfirmedResult } = work;
-    const outcome = await withCommitTimeout(clock, next());
+    const outcome = await withCommitTimeout(server, next());
     return (result = outcome === 'unconfirmed' ? unconfirmed() : outcome);
   };
   const refusal = (): ApiRefusal | null => (result === null || result.kind === 'done' ? null : result);

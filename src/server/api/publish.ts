@@ -55,9 +55,10 @@ export const publishEndpoint = endpoint({
     order: 'publish',
     why: `to ${quotedTopic(topic)}${isRetained ? ', retained' : ''}`,
   }),
-  handle: async ({ publisher, profile, pair, clock }, body, { principal }) => {
+  handle: async (server, body, { principal }) => {
+    const { publisher, profile, pair } = server;
     const result = await withCommitTimeout(
-      clock,
+      server,
       publisher.publish(messageOf(body), sessionLimitsOf(profile.mqtt), principal.name),
     );
     if (result === 'unconfirmed')

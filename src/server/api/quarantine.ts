@@ -53,7 +53,7 @@ export const quarantineEndEndpoint = endpoint({
 });
 
 async function change(server: ServerContext, next: QuarantineReport | null): Promise<ApiRefusal | null> {
-  const { quarantine, connections, declarations, clock } = server;
+  const { quarantine, connections, declarations } = server;
   const portsRefusal = (why: string): ApiRefusal =>
     refusedResult('LS_QUARANTINE_PORTS', restoreErrors.LS_QUARANTINE_PORTS(why));
   const why = await connections.bind();
@@ -67,7 +67,7 @@ async function change(server: ServerContext, next: QuarantineReport | null): Pro
     return declarations.redeclare();
   });
   try {
-    return (await withCommitTimeout(clock, begun)) === 'unconfirmed' ? unconfirmedResult() : null;
+    return (await withCommitTimeout(server, begun)) === 'unconfirmed' ? unconfirmedResult() : null;
   } catch (failure) {
     return portsRefusal(errorText(failure));
   }

@@ -92,7 +92,7 @@ async function proceed(
   const tasks = tasksOf(server);
   const result = await tasks.run(id, operator.name, async (task) => {
     requireUses(operator, task.uses);
-    const part = type === 'stop' ? {} : await withCommitTimeout(server.clock, task.step(file));
+    const part = type === 'stop' ? {} : await withCommitTimeout(server, task.step(file));
     const hasEnded = type === 'stop' || part === 'unconfirmed' || task.isDone();
     const isActive = task.isActive();
     if (hasEnded) await tasks.end(id);

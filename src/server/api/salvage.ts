@@ -269,11 +269,8 @@ function reportCompletion(server: ServerContext, claimId: string, by: string): v
   server.log.write({ level: 'info', text: `Salvage by ${by} is complete: ${why}` });
 }
 
-const commit = (
-  { replication, clock }: ServerContext,
-  ops: readonly Op[],
-): Promise<readonly OpOutcome[] | 'unconfirmed'> =>
-  withCommitTimeout(clock, new Promise((done) => replication.pipeline.proposeTogether(ops, done)));
+const commit = (server: ServerContext, ops: readonly Op[]): Promise<readonly OpOutcome[] | 'unconfirmed'> =>
+  withCommitTimeout(server, new Promise((done) => server.replication.pipeline.proposeTogether(ops, done)));
 
 const metadataKey = (claimId: string): string => `salvage/${claimId}`;
 

@@ -80,10 +80,14 @@ export const storeConfirmLossEndpoint = endpoint({
   responseSchema: resultSchema({ lost: lossesSchema }),
   needsActive: () => true,
   event: () => ({ order: 'store', why: 'confirm the loss of damaged messages' }),
-  handle: async ({ repair: { losses }, salvage, clock }) => {
+  handle: async (server) => {
+    const {
+      repair: { losses },
+      salvage,
+    } = server;
     const lost = losses.unconfirmed;
     const confirmed = losses.confirm().then(() => salvage.lossesChanged());
-    return (await withCommitTimeout(clock, confirmed)) === 'unconfirmed'
+    return (await withCommitTimeout(server, confirmed)) === 'unconfirmed'
       ? unconfirmedResult()
       : doneResult({ lost });
   },

@@ -35,7 +35,8 @@ export const subscriptionEndpoint = endpoint({
     dryRun === true
       ? null
       : { order: 'queue', why: `subscribe ${clientId} ${name} to ${topic} for ${user ?? 'no user'}` },
-  handle: async ({ access, destinations, clock }, { clientId, name, user, topic, isNoLocal, ...body }) => {
+  handle: async (server, { clientId, name, user, topic, isNoLocal, ...body }) => {
+    const { access, destinations } = server;
     const filter = mqttTopicOf(topic, 'activemq');
     const parsed = body.selector?.trim() ? checkSelector(body.selector, 'revised') : null;
     const identity = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
@@ -56,7 +57,7 @@ export const subscriptionEndpoint = endpoint({
         : refused('it exists with another topic or selector. Delete it with `lockstep clients unsubscribe`');
     if (body.dryRun === true) return doneResult({ queue: null });
     const opened = await withCommitTimeout(
-      clock,
+      server,
       new Promise<string | DestinationRefusal>((resolve) =>
         destinations.subscriptions.open(
           { ...key, filter, selector, isNoLocal, isShared: false },

@@ -55,7 +55,7 @@ export async function addTask(
   const isActive = server.queueMessages.whileActive();
   const onEnded = (): Promise<void> => endTask(server, task, tally);
   const id = tasks.add(operator, { ...task, uses, isActive, onIdle, onEnded }, tally?.id);
-  if (tally !== undefined) await withCommitTimeout(server.clock, server.queueMessages.storeTally(tally));
+  if (tally !== undefined) await withCommitTimeout(server, server.queueMessages.storeTally(tally));
   return id;
 }
 

@@ -100,7 +100,7 @@ export const transactionCommandEndpoint = endpoint({
       return doneResult({});
     if (branch?.stage !== 'prepared') return stateRefusal(server.broker, xid);
     const isFirst = await withCommitTimeout(
-      server.clock,
+      server,
       new Promise<boolean>((done) => server.amqp.xa.resolve(branch, type, null, done, principal.name)),
     );
     if (isFirst === 'unconfirmed') return unconfirmedResult();

@@ -38,7 +38,7 @@ export const storeUpgradeEndpoint = endpoint({
     const [upgrade, wasCurrent] = [upgradeReportOf(server), formats.isCurrent];
     if (upgrade !== null && !(upgrade.waitsFor === 'hold' && raiseFormat))
       return refusedResult('LS_STORE_UPGRADE', upgradeRefusalText(upgrade));
-    const isDone = (await withCommitTimeout(server.clock, formats.takeStep())) === null;
+    const isDone = (await withCommitTimeout(server, formats.takeStep())) === null;
     return isDone ? doneResult({ wasCurrent }) : unconfirmedResult();
   },
 });

@@ -107,6 +107,21 @@ test('a command whose server fails before it answers is interrupted, not refused
   await expect(send(failing, gone)).rejects.toThrow(new RegExp(`interrupted.*:${failing} .*:${gone} `));
 });
 
+test('a command that both servers refuse during a switchover is sent again, but not one that may be done', async () => {
+  const requestsFor = async (...codes: string[]): Promise<[string, number]> => {
+    let requests = 0;
+    const { kind } = await sendToActive(clientsOf(profileOf(1, 2)), async () => {
+      const code = codes[requests++];
+      return code === undefined
+        ? { kind: 'done' }
+        : { kind: code === 'LS_ACCESS_ELSEWHERE' ? 'refused' : 'failed', code };
+    });
+    return [kind, requests];
+  };
+  expect(await requestsFor(...Array(5).fill('LS_ACCESS_ELSEWHERE'))).toEqual(['done', 6]);
+  expect(await requestsFor('LS_ACCESS_ELSEWHERE', 'LS_ACCESS_UNCONFIRMED')).toEqual(['failed', 2]);
+});
+
 test('a login to a port without TLS names the setting to check', async () => {
   const login = () => Promise.resolve({ token: 'a token', ca: [] });
   const client = new AdminClient({ host: '127.0.0.1', port: await webServer(), secret: '', login });

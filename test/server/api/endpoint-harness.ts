@@ -19,6 +19,9 @@ const PROFILE = {
   ldap: { servers: [], base: '', domains: [] },
 };
 
+/** The replication of a server that stays active. */
+export const STAYS_ACTIVE = { pipeline: { whenInactive: () => () => undefined } };
+
 export class EndpointHarness {
   readonly events: EventPayload[] = [];
   readonly #server: ServerContext;
@@ -32,6 +35,8 @@ export class EndpointHarness {
     // The test may change its profile later.
     const profile = (context.profile ?? {}) as Record<string, unknown>;
     for (const [key, value] of Object.entries(PROFILE)) profile[key] ??= value;
+    const replication = (context.replication ?? {}) as { pipeline?: { whenInactive?: unknown } };
+    (replication.pipeline ??= {}).whenInactive ??= STAYS_ACTIVE.pipeline.whenInactive;
     this.#server = {
       pair: { state, takesClients: serves(state) },
       status: { current: () => active, waitUntil: async (isSo: () => boolean) => isSo() },
@@ -75,6 +80,7 @@ export class EndpointHarness {
       clock: new SystemClock(),
       log: { write: () => undefined },
       ...context,
+      replication,
       profile,
     } as unknown as ServerContext; // A request that needs another part fails.
   }

@@ -14,7 +14,7 @@ import { MetadataUpdates } from '../../../src/server/metadata-updates.ts';
 import { publish } from '../../support/memory/broker-harness.ts';
 import { admissionFor, ConnectionHarness } from '../../support/memory/connection-harness.ts';
 import { CONNECTED } from '../../support/samples/forward-status.ts';
-import { EndpointHarness } from './endpoint-harness.ts';
+import { EndpointHarness, STAYS_ACTIVE } from './endpoint-harness.ts';
 
 export const TERMS = { from: [], messagesMax: 3, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 } as const;
 
@@ -73,7 +73,7 @@ export async function queueOperator({ queues = {}, former = {}, broker = new Bro
   const api = new EndpointHarness({
     ...{ broker, clock, connections, profile, drops, replication, resolver },
     queueMessages: late.queueMessages,
-    changes: new MetadataUpdates(metadata, clock),
+    changes: new MetadataUpdates(metadata, { replication: STAYS_ACTIVE, clock }),
     forwards: { list: () => [CONNECTED] },
   });
   return {

@@ -9,6 +9,7 @@ import type { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts'
 import { MetadataUpdates } from '../../../src/server/metadata-updates.ts';
 import type { TrustedAddresses } from '../../../src/server/operators/login-rate-limiter.ts';
 import { OperatorAccounts } from '../../../src/server/operators/operator-accounts.ts';
+import { STAYS_ACTIVE } from '../api/endpoint-harness.ts';
 
 export const HOME = '10.0.0.7';
 
@@ -47,7 +48,7 @@ export async function accountsWith(...names: readonly string[]) {
       get directoryOperators() {
         return directoryOperators;
       },
-      changes: new MetadataUpdates({ write }, clock),
+      changes: new MetadataUpdates({ write }, { replication: STAYS_ACTIVE, clock }),
       time: () => time.pair,
       passwordVerifier: new PasswordVerifier(hashing, Buffer.alloc(32, 1)),
       log: { write: (line) => void lines.push(line.text) },

@@ -102,7 +102,7 @@ export const forwardCommandEndpoint = endpoint({
   event: (body) =>
     body.type === 'try' ? null : { order: 'forward', why: `${body.type} ${body.name}: ${body.why}` },
   handle: async (server, body, { principal }) => {
-    const { forwards, clock } = server;
+    const { forwards } = server;
     const { type, name } = body;
     if (type === 'try') {
       const { result, isApplied } = await tryForwardOfFile(server, name);
@@ -117,7 +117,7 @@ export const forwardCommandEndpoint = endpoint({
         : doneResult({ trouble: { why: result.why, todo: result.todo }, ...more });
     }
     const refusal = await withCommitTimeout(
-      clock,
+      server,
       type === 'pause' ? forwards.pause(name, principal.name, body.why) : forwards.resume(name),
     );
     if (refusal === 'unconfirmed') return unconfirmedResult();

@@ -5,7 +5,8 @@ import { encodeInTurnsOf, openForwarding } from '../io/index.ts';
 import { enabledForwards, type Forwards } from '../options.ts';
 import { isSetIn, type Profile, type RunningProfile } from '../../../profile/index.ts';
 import { ForwardsPlugin } from '../runtime/index.ts';
-import { withCommitTimeout } from '../../../server/commit-timeout.ts';
+import { withTimeout } from '../../../ports/index.ts';
+import { COMMIT_MS_MAX } from '../../../server/commit-timeout.ts';
 
 export function forwardsPluginOf(
   running: RunningProfile,
@@ -21,7 +22,7 @@ export function forwardsPluginOf(
   running.onChange(async (next, previous) => {
     const forwards = forwardsOf(next);
     if (!isDeepStrictEqual(forwards, forwardsOf(previous)))
-      await withCommitTimeout(clock, plugin.change(forwards));
+      await withTimeout(clock, COMMIT_MS_MAX, plugin.change(forwards));
   });
   return plugin;
 }
