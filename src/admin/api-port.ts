@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
-import { gzipSync } from 'node:zlib';
+import { createGzip, gzipSync } from 'node:zlib';
 import {
   errorText,
   isLoopbackHost,
@@ -177,10 +177,11 @@ async function sendResult(
   else if (hasLongList(found)) bytes = Buffer.concat(await turns.run(jsonLine(found)));
   else return sendJson(response, status, found);
   if (type === null && bytes.length <= GZIP_BYTES.most) return sendEncodedJson(response, status, bytes);
+  const isCompressed = acceptsGzip(response.req) && bytes.length >= GZIP_BYTES.least;
   response.writeHead(status, {
     'content-type': type ?? 'application/json',
     'cache-control': 'no-store',
-    'content-length': bytes.length,
+    ...(isCompressed ? { 'content-encoding': 'gzip' } : { 'content-length': bytes.length }),
   });
   // TLS encrypts all that it is given in one turn, so each piece waits for the previous one.
   async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -189,7 +190,8 @@ async function sendResult(
       yield bytes.subarray(at, at + PIECE_BYTES);
     }
   }
-  pipeline(pieces, response, () => undefined);
+  const steps = isCompressed ? [createGzip({ level: GZIP_LEVEL, chunkSize: PIECE_BYTES })] : [];
+  pipeline([Readable.from(pieces()), ...steps, response], () => undefined);
 }
 
 function splitUrl(
@@ -315,8 +317,9 @@ function errorHeaders(
 }
 const BASIC_CHALLENGE = 'Basic realm="Lockstep", charset="UTF-8"';
 
-/** A shorter answer gains nothing from gzip. A longer one would keep clients waiting while it is compressed. */
+/** A shorter answer gains nothing from gzip. A longer one is compressed on another thread, so that no client waits. */
 const GZIP_BYTES = { least: 1024, most: 128 * 1024 } as const;
+const GZIP_LEVEL = 1;
 
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   sendEncodedJson(response, status, Buffer.from(`${JSON.stringify(body)}\n`));
@@ -325,7 +328,7 @@ export function sendJson(response: ServerResponse, status: number, body: unknown
 function sendEncodedJson(response: ServerResponse, status: number, plain: Uint8Array): void {
   const isCompressed =
     acceptsGzip(response.req) && plain.length >= GZIP_BYTES.least && plain.length <= GZIP_BYTES.most;
-  const bytes = isCompressed ? gzipSync(plain, { level: 1 }) : plain;
+  const bytes = isCompressed ? gzipSync(plain, { level: GZIP_LEVEL }) : plain;
   response.writeHead(status, {
     'content-type': 'application/json',
     'cache-control': 'no-store',

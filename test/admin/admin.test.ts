@@ -3,7 +3,10 @@
  * stops.
  */
 import { once } from 'node:events';
+import { get as httpGet } from 'node:http';
 import { connect, createServer, type AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { adminErrors } from '../../src/admin/errors.ts';
 import { AdminClient, openAdmin, type ApiPort } from '../../src/admin/index.ts';
@@ -294,6 +297,24 @@ test('a session is shown and ended, however long its client identifier is, and w
     await client.post('/clients', { type: 'end', clientId });
     expect(seen.splice(0).map((found) => found === clientId)).toEqual([true, true]);
   }
+});
+
+test('long answers are compressed for a client that accepts it', async () => {
+  const text = 'lockstep_queue_messages{queue="orders"} 1\n'.repeat(20_000);
+  const { admin, token } = await rig({ 'GET /metrics': () => text });
+  const get = async (encoding: string) => {
+    const headers = { authorization: `Bearer ${token}`, 'accept-encoding': encoding };
+    const [response] = await once(
+      httpGet({ host: '127.0.0.1', port: admin.port, path: '/metrics', headers }),
+      'response',
+    );
+    return { encoding: response.headers['content-encoding'], bytes: await buffer(response) };
+  };
+  const { encoding, bytes } = await get('gzip');
+  expect([encoding, gunzipSync(bytes).toString() === text]).toEqual(['gzip', true]);
+  expect(bytes.length).toBeLessThan(text.length / 10);
+  const plain = await get('gzip;q=0, identity');
+  expect([plain.encoding, plain.bytes.length]).toEqual([undefined, text.length]);
 });
 
 test('pipelined requests are answered one at a time and in order, and a connection with too many is closed', async () => {
