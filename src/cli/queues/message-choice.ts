@@ -69,9 +69,13 @@ export function reportMissing({ search }: Progress, name: string, { deadLetters 
     search?.missing,
     `lockstep queue browse ${quoteClientId(name)}${deadLetters ? ' --dead-letters' : ''}`,
   );
-  if (search?.damagedFrom === undefined) return;
+  reportDamage(search?.damagedFrom);
+}
+
+export function reportDamage(from: number | undefined): void {
+  if (from === undefined) return;
   console.error(
-    `left out damaged messages, from number ${search.damagedFrom} on. Run lockstep to see how to get them [LS_STORE_DAMAGED]`,
+    `left out damaged messages, from number ${from} on. Run lockstep to see how to get them [LS_STORE_DAMAGED]`,
   );
   process.exitCode = exitCode('refused');
 }

@@ -1,7 +1,7 @@
 /** `lockstep queue find`: searches one queue, or a family of queues with their dead letters. */
 import type { Command } from 'commander';
 import { sourceQueueOf, countText, countWithNoun, type PayloadFormat } from '../../base/index.ts';
-import { familyPlaces } from '../../core/verdict/index.ts';
+import { familySearches, type FamilyPart } from '../../core/verdict/index.ts';
 import { serversOf } from '../access/servers.ts';
 import type { Servers } from '../access/active-server.ts';
 import { printBrowsed } from '../messages/browse.ts';
@@ -10,7 +10,14 @@ import { ownServerCommand } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { payloadFormatOption } from '../terminal/message-lines.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
+import {
+  choiceOf,
+  chosenText,
+  reportDamage,
+  reportMissing,
+  withChoice,
+  type ChoiceFlags,
+} from './message-choice.ts';
 import { fetchQueues, rowIn, type QueuesPage } from './queue-requests.ts';
 
 type FindFlags = ChoiceFlags & Readonly<{ count: number; format: PayloadFormat; json: boolean }>;
@@ -44,16 +51,17 @@ export function addFindCommand(group: Command): void {
 /** Prints the matches, or with `--json` adds them to `messages`. */
 function search(
   servers: Servers,
-  choice: ReturnType<typeof choiceOf>,
+  choice: ReturnType<typeof choiceOf> & Readonly<{ family?: FamilyPart | undefined }>,
   { json, format, isFamily }: FindFlags & Readonly<{ isFamily?: true }>,
   messages: Found[],
 ): Promise<Progress | null> {
-  const { name: queue } = choice;
-  const payloadFlag = `lockstep queue browse ${quoteClientId(queue)} --payload`;
-  const onProgress = ({ found = [] }: Progress): void => {
-    for (const message of found)
+  const onProgress = ({ found = [], places = [] }: Progress): void => {
+    for (const { place: queue = choice.name, ...message } of found) {
+      const payloadFlag = `lockstep queue browse ${quoteClientId(queue)} --payload`;
       if (json) messages.push({ queue, ...message });
       else printBrowsed(message, format, { payloadFlag, queue: isFamily ? queue : '' });
+    }
+    for (const { damagedFrom } of places) reportDamage(damagedFrom);
   };
   return runTask(servers, { type: 'find', ...choice }, { onProgress });
 }
@@ -80,17 +88,15 @@ async function findInQueue(name: string, numbers: number[], flags: FindFlags): P
 async function findInFamily(typed: string, page: QueuesPage, flags: FindFlags): Promise<void> {
   const choice = choiceOf(typed, [], flags);
   const pattern = sourceQueueOf(typed);
-  const { queues, places } = familyPlaces(page.queues, pattern);
+  const { queues, searches } = familySearches(page, pattern, choice.name === pattern ? 'all' : 'deadLetters');
   if (queues === 0) return void rowIn(page, typed);
   const servers = await serversOf(flags.on, flags);
   const messages: Found[] = [];
   let [found, checked, isComplete] = [0, 0, true];
-  for (const { name } of places.filter(
-    (place) => choice.name === pattern || place.name !== sourceQueueOf(place.name),
-  )) {
+  for (const { name, family } of searches) {
     const last = await search(
       servers,
-      { ...choice, name, count: flags.count - found },
+      { ...choice, name, family, count: flags.count - found },
       { ...flags, isFamily: true },
       messages,
     );
@@ -104,7 +110,7 @@ async function findInFamily(typed: string, page: QueuesPage, flags: FindFlags): 
   }
   if (flags.json)
     return void process.stdout.write(`${jsonText({ messages, checked, queues, isComplete })}\n`);
-  const where = choice.name === pattern ? 'with' : 'only';
+  const part = choice.name === pattern ? 'with' : 'only';
   const rest =
     found === flags.count
       ? '. There may be more: raise --count'
@@ -112,7 +118,7 @@ async function findInFamily(typed: string, page: QueuesPage, flags: FindFlags): 
         ? ''
         : '. The search is incomplete';
   console.log(
-    `found ${countText(found)} among ${countWithNoun(checked, 'message')} of ${countWithNoun(queues, 'queue')}, ${where} dead letters${rest}`,
+    `found ${countText(found)} among ${countWithNoun(checked, 'message')} of ${countWithNoun(queues, 'queue')}, ${part} dead letters${rest}`,
   );
   if (found === 0) printNotSearched(choice.name, flags);
 }

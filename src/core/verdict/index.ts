@@ -29,7 +29,17 @@ export {
   queueText,
   unknownQueueText,
 } from './queue-report.ts';
-export { familyPlaces, isQueueFound, QUEUE_SORTS, sortQueues, type QueueSort } from './queue-order.ts';
+export {
+  FAMILY_PARTS,
+  familyPlaces,
+  familySearches,
+  type FamilyPart,
+  type FamilyPlace,
+  isQueueFound,
+  QUEUE_SORTS,
+  sortQueues,
+  type QueueSort,
+} from './queue-order.ts';
 export { rateText, STALL_LABELS, stallOf, stallText, type ConsumerFacts } from './queue-stall.ts';
 export { lostWords, missingWords } from './salvage-report.ts';
 export { costOfStop } from './cost-of-stop.ts';

@@ -1,5 +1,5 @@
 /** Sorts and filters lists of queues, in the same way for the API, the terminal and the web console. */
-import { deadLetterQueueOf, matchesPattern } from '../../base/index.ts';
+import { deadLetterQueueOf, matchesPattern, sourceQueueOf } from '../../base/index.ts';
 import type { QueueReport } from '../../reports/index.ts';
 import { queueRank } from './queue-problems.ts';
 
@@ -35,15 +35,41 @@ export function isQueueFound(name: string, search: string): boolean {
   return matchesPattern(name.toLowerCase(), wanted.includes('*') ? wanted : `*${wanted}*`);
 }
 
+/** `all`: the queues with their dead letters. */
+export const FAMILY_PARTS = ['all', 'deadLetters'] as const;
+export type FamilyPart = (typeof FAMILY_PARTS)[number];
+
+/** `name`: that of the queue, or of its dead letters. */
+export type FamilyPlace = Readonly<{ queue: string; name: string }>;
+
 /** Returns how many queues match a pattern, and those of them and of their dead letters that have messages. */
 export function familyPlaces(
-  all: readonly QueueReport[],
+  all: readonly Pick<QueueReport, 'name' | 'messages' | 'deadLetters'>[],
   pattern: string,
-): Readonly<{ queues: number; places: readonly Readonly<{ queue: string; name: string }>[] }> {
+  part: FamilyPart,
+): Readonly<{ queues: number; places: readonly FamilyPlace[] }> {
   const family = all.filter(({ name }) => matchesPattern(name, pattern));
-  const places = family.flatMap(({ name: queue, messages, deadLetters }) => [
-    ...(messages > 0 ? [{ queue, name: queue }] : []),
-    ...(deadLetters > 0 ? [{ queue, name: deadLetterQueueOf(queue) }] : []),
-  ]);
+  const places = family
+    .flatMap(({ name: queue, messages, deadLetters }) => [
+      ...(messages > 0 ? [{ queue, name: queue }] : []),
+      ...(deadLetters > 0 ? [{ queue, name: deadLetterQueueOf(queue) }] : []),
+    ])
+    .filter(({ name }) => part === 'all' || name !== sourceQueueOf(name));
   return { queues: family.length, places: [...new Map(places.map((place) => [place.name, place])).values()] };
+}
+
+/** Returns how many queues match, and the choices that search them. A server of the last release needs one for each place. */
+export function familySearches(
+  list: Readonly<{ queues: readonly QueueReport[]; searchesFamilies?: true | undefined }>,
+  pattern: string,
+  part: FamilyPart,
+): Readonly<{
+  queues: number;
+  searches: readonly Readonly<{ name: string; queue?: string; family?: FamilyPart }>[];
+}> {
+  const { queues, places } = familyPlaces(list.queues, pattern, part);
+  return {
+    queues,
+    searches: list.searchesFamilies ? [{ name: pattern, family: part }] : places,
+  };
 }

@@ -70,6 +70,10 @@ export const declaredQueuesEndpoint = endpoint({
     queues: listOf(declaredQueueSchema),
     matches: z.number().describe('Number of queues without `limit`.'),
     pairTime: timestamp,
+    searchesFamilies: z
+      .literal(true)
+      .optional()
+      .describe('`POST /queue-messages` takes `family`. Absent in older releases.'),
     details: details.nullable().optional(),
     clients: queueClientsSchema.optional(),
   }),
@@ -95,6 +99,7 @@ export const declaredQueuesEndpoint = endpoint({
       queues: sortQueues(queues, sort, pairTime).slice(0, limit),
       matches: queues.length,
       pairTime,
+      searchesFamilies: true as const,
     };
     if (name === null) return common;
     if (!seesQueue(principal, name)) return { ...common, details: null };
@@ -217,6 +222,14 @@ const isLeftBehind = (name: string, queues: QueueReportDeps['broker']['queues'])
   dropAccountOf(name, queues) === null &&
   !sourceQueueOf(name).startsWith(forwardQueueName(''));
 
+export const queueLengthsOf = (
+  { broker: { queues } }: Pick<QueueReportDeps, 'broker'>,
+  name: string,
+): Pick<Row, 'messages' | 'deadLetters'> => ({
+  messages: queues.get(name)?.queue.length ?? 0,
+  deadLetters: queues.get(queues.deadLetterQueues.countedFor(name))?.queue.length ?? 0,
+});
+
 function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Omit<Row, 'fill'> {
   const found = broker.queues.get(name);
   const { queue, terms } = found ?? {};
@@ -234,11 +247,10 @@ function rowOf({ broker, profile, resolver }: QueueReportDeps, name: string): Om
     ...(terms?.isPaused === true ? { isPaused: true } : {}),
     ...(found !== null && resolver?.policyOf(found).parked === true ? { isParked: true } : {}),
     ...(found !== null && broker.space.boundsOf(found).whenFull !== 'refuse' ? { isCapped: true } : {}),
-    messages: queue?.length ?? 0,
+    ...queueLengthsOf({ broker }, name),
     bytes: queue?.bytes ?? 0,
     oldestAt: queue?.oldestAt ?? null,
     readers: broker.queues.readersOf(name).filter(({ isAttached }) => isAttached).length,
-    deadLetters: broker.queues.get(deadLetterQueues.countedFor(name))?.queue.length ?? 0,
     ...(deadLetterQueue !== undefined && { deadLetterQueue }),
   };
 }

@@ -20,7 +20,7 @@ import type { FilePiece, TaskProgress, TaskRequest } from './queue-messages-sche
 
 export type MessageTask = Readonly<{
   /** Returns what only its own response has. */
-  step: (file: FilePiece) => Promise<Pick<TaskProgress, 'found' | 'text'>>;
+  step: (file: FilePiece) => Promise<Pick<TaskProgress, 'found' | 'text' | 'places'>>;
   isDone: () => boolean;
   progress: () => TaskProgress;
   /** The response of a command that was refused or has failed. */
@@ -31,7 +31,7 @@ export type MessageTask = Readonly<{
 }>;
 
 /** Maximum number of matches in one response. */
-const FOUND_MAX = 100;
+export const FOUND_MAX = 100;
 /** A message of the largest size grows in the broker, for example by the name of the queue that it is moved to. */
 const ADDED_BYTES_MAX = 1024;
 const MIB = 1024 * 1024;

@@ -1,6 +1,7 @@
 /** Defines the schemas of the tasks on the messages of a queue, and of their progress. */
 import * as z from 'zod';
 import { listOf, resultSchema } from '../../admin/index.ts';
+import { FAMILY_PARTS } from '../../core/verdict/index.ts';
 import { browsedMessageSchema } from './browse.ts';
 import { conditionsShape } from './message-conditions.ts';
 import { heldShape, messageNumbersSchema } from './queue-command-schema.ts';
@@ -31,7 +32,22 @@ const choice = { name, ...choiceShape };
 const all = z.boolean().optional().describe('Must be true without `numbers`, `count` and any condition.');
 
 export const taskRequestSchema = z.discriminatedUnion('type', [
-  z.strictObject({ type: z.enum(['find', 'count', 'export']), ...choice }),
+  z
+    .strictObject({
+      type: z.enum(['find', 'count']),
+      ...choice,
+      family: z
+        .enum(FAMILY_PARTS)
+        .optional()
+        .describe(
+          'Makes `name` a pattern with `*`, and searches those queues with their dead letters, or only the dead letters. Not with `numbers`, `from`, `before` or `queueId`.',
+        ),
+    })
+    .refine(
+      ({ family, numbers, from, before, queueId }) =>
+        family === undefined || (numbers ?? from ?? before ?? queueId) === undefined,
+    ),
+  z.strictObject({ type: z.literal('export'), ...choice }),
   z.strictObject({
     type: z.enum(['move', 'copy']),
     ...choice,
@@ -91,7 +107,20 @@ const progressShape = {
     })
     .optional()
     .describe('Absent in an import.'),
-  found: listOf(browsedMessageSchema).optional().describe('For `find`: the matches since the last response.'),
+  found: listOf(
+    browsedMessageSchema.extend({
+      place: z.string().optional().describe('With `family`: its `name` in `places`.'),
+    }),
+  )
+    .optional()
+    .describe('For `find`: the matches since the last response.'),
+  places: listOf(
+    z.object({ queue: z.string(), name, messages: z.number(), damagedFrom: z.number().optional() }),
+  )
+    .optional()
+    .describe(
+      'With `family`: the places with matches or damage whose search has ended since the last response.',
+    ),
   text: z.string().optional().describe('For `export`: the next piece of the file. It may end within a line.'),
   repeatWarning: z
     .string()

@@ -8,6 +8,7 @@ import {
   type QueueUse,
 } from '../../admin/index.ts';
 import { checkSelector } from '../../core/selector/index.ts';
+import type { FamilyPlace } from '../../core/verdict/index.ts';
 import { type MessageTally } from '../../runtime/queues/index.ts';
 import { unconfirmedResult, withCommitTimeout } from '../commit-timeout.ts';
 import type { ServerContext } from '../context.ts';
@@ -22,6 +23,7 @@ import {
 } from './admin-endpoint.ts';
 import { moveAction } from './dead-letter-commands.ts';
 import { sharedQueue } from './declared-queues.ts';
+import { familySearchTask, placesOf } from './family-search-task.ts';
 import {
   conditionsIn,
   hasConditions,
@@ -57,7 +59,11 @@ export const queueMessagesEndpoint = endpoint({
     'task' in body ? proceed(server, body, principal) : start(server, body, principal),
 });
 
-function usesOf(body: Start): QueueUse[] {
+const familyOf = (body: Start) => ('family' in body ? body.family : undefined);
+
+/** `places`: those of a family, as soon as they are known. */
+function usesOf(body: Start, places: readonly FamilyPlace[] = []): QueueUse[] {
+  if (familyOf(body) !== undefined) return places.map(({ name }) => ['read', name]);
   const own: QueueUse = [['move', 'delete', 'import'].includes(body.type) ? 'manage' : 'read', body.name];
   return 'to' in body ? [own, ['manage', body.to]] : [own];
 }
@@ -65,16 +71,20 @@ function usesOf(body: Start): QueueUse[] {
 /** Changes no message yet, so the request can be repeated, and both servers have the audit entry before any change. */
 async function start(server: ServerContext, body: Start, principal: Principal): Promise<TaskResult> {
   const operator = principal.name;
+  const family = familyOf(body);
+  const places = family && (await placesOf(server, body.name, family, principal));
+  const uses = usesOf(body, places);
+  if (places) requireUses(principal, uses);
   const entry = auditEntry(body);
   const tally =
     entry.order === 'queue' ? server.queueMessages.startTally({ ...entry, by: operator }) : undefined;
-  const task = taskOf(server, body, principal, tally);
+  const task = taskOf(server, body, principal, { tally, places });
   recordCommand(server, entry, operator, 'kind' in task ? task : { kind: tally ? 'started' : 'done' });
   if ('kind' in task) {
     if (tally) void server.queueMessages.endTally(tally);
     return task;
   }
-  const id = await addTask(server, task, { operator, uses: usesOf(body), tally });
+  const id = await addTask(server, task, { operator, uses, tally });
   const selector = 'selector' in body ? checkSelector(body.selector ?? '', 'queue') : null;
   const mistake = selector !== null && 'mistake' in selector ? selector.mistake : null;
   return doneResult({
@@ -114,9 +124,13 @@ function taskOf(
   server: ServerContext,
   body: Start,
   operator: Principal,
-  tally?: MessageTally,
+  {
+    tally,
+    places,
+  }: Readonly<{ tally: MessageTally | undefined; places: readonly FamilyPlace[] | undefined }>,
 ): MessageTask | ApiRefusal {
-  for (const name of 'to' in body ? [body.name, body.to] : [body.name])
+  const named = 'to' in body ? [body.name, body.to] : [body.name];
+  for (const name of places ? [] : named)
     if ((sharedQueue(server, name) ?? sharedQueue(server, sourceQueueOf(name))) === null)
       return refusedResult('LS_QUEUE_UNKNOWN', queueApiErrors.LS_QUEUE_UNKNOWN(sourceQueueOf(name)));
   if (body.type === 'import') return importTask(server, body, operator, tally);
@@ -128,7 +142,9 @@ function taskOf(
   switch (body.type) {
     case 'find':
     case 'count':
-      return searchTask(server, choice, body.type === 'find');
+      return places
+        ? familySearchTask(server, places, choice, body.type === 'find')
+        : searchTask(server, choice, body.type === 'find');
     case 'export':
       return exportTask(server, choice);
     default: {

@@ -89,6 +89,46 @@ async function operator(...ops: readonly Op[]) {
   };
 }
 
+test('a search in a family is one task and one audit entry, however many queues it has', async () => {
+  const names = numbered(150).map((n) => `f.${n.padStart(3, '0')}`);
+  const { api, audit, wait } = await operator(
+    ...names.flatMap((name) => [queue(name), ...sends(name, ['pump', 'valve'])]),
+    { type: 'fail', name: 'f.007', numbers: [0], why: 'a test', isFinal: true, at: 5 },
+    ...sends('a', ['pump']),
+  );
+  const search = async (more: object, context = {}) => {
+    const send = (body: TaskRequest) => wait(api().request('POST /queue-messages', body, context));
+    const all = [await send({ type: 'find', name: 'f.*', family: 'all', text: 'pump', ...more })];
+    for (let last; (last = all.at(-1))?.kind === 'done' && last.task !== null;)
+      all.push(await send({ type: 'continue', task: last.task }));
+    const steps = all.filter((one) => one.kind === 'done');
+    return {
+      requests: all.length,
+      checked: steps.at(-1)?.search?.checked,
+      found: steps.flatMap(({ found = [] }) => found.map(({ place }) => place)),
+      places: steps.flatMap(({ places = [] }) => places),
+    };
+  };
+  const whole = await search({});
+  expect(whole).toMatchObject({ checked: 300, found: names.with(7, 'DLQ.f.007') });
+  expect(whole.requests).toBeLessThan(10);
+  expect(audit).toEqual(['find messages of "f.*", family "all", text "pump"; done']);
+  expect((await search({ count: 2 })).found).toEqual(names.slice(0, 2));
+  expect(await search({ type: 'count', family: 'deadLetters' })).toMatchObject({
+    found: [],
+    places: [{ queue: 'f.007', name: 'DLQ.f.007', messages: 1 }],
+  });
+  const grants = { read: ['f.01*'] };
+  expect((await search({}, { principal: { name: 'bob', role: 'none', grants } })).found).toEqual(
+    names.slice(10, 20),
+  );
+  const start = { type: 'count', name: 'f.*', family: 'all' } as const;
+  const refused = api().request('POST /queue-messages', start, {
+    principal: { name: 'bob', role: 'look', grants },
+  });
+  expect(await wait(refused.catch((error: unknown) => error))).toMatchObject({ code: 'LS_ADMIN_GRANT' });
+});
+
 test('a search takes many turns and requests, and is one audit entry', async () => {
   const { pair, run, audit } = await operator(...sends('a', numbered(250)));
   await pair.fill(

@@ -2,7 +2,7 @@
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { sourceQueueOf, countWithNoun } from '../../../base/index.ts';
-import { familyPlaces } from '../../../core/verdict/index.ts';
+import { familySearches } from '../../../core/verdict/index.ts';
 import { get } from '../../api.ts';
 import { Button, Dialog, TextField } from '../../components/index.ts';
 import { itemAddress, nameText } from '../../item-link.tsx';
@@ -45,16 +45,29 @@ function FamilySearch({ choice, close }: Props & Readonly<{ close: () => void }>
     const [search, condition] = [pattern.value.trim(), { [by]: typed.value.trim() }];
     hits.value = [];
     isStopped.value = false;
-    const { queues, places } = familyPlaces(
-      (await get('/declared-queues', { search, on: 'active' })).queues,
+    const { queues, searches } = familySearches(
+      await get('/declared-queues', { search, on: 'active' }),
       search,
+      'all',
     );
-    for (const { queue, name } of places) {
+    const addHits = (
+      places: readonly Readonly<{ queue: string; name: string; messages: number }>[] = [],
+    ): void => {
+      const more = places
+        .filter(({ messages }) => messages > 0)
+        .map(({ queue, name, messages }) => ({ queue, choice: { name, ...condition }, matches: messages }));
+      hits.value = [...hits.value, ...more];
+    };
+    for (const { queue, ...where } of searches) {
+      const { name } = where;
       if (isStopped.peek()) return STOPPED;
-      const { last, problem } = await task.run({ type: 'count', name, ...condition });
+      const { last, problem } = await task.run(
+        { type: 'count', ...where, ...condition },
+        { onProgress: ({ places }) => addHits(places) },
+      );
+      if (problem === STOPPED) return STOPPED;
       if (problem !== null) return `The search ended at ${nameText(name)}. ${problem}`;
-      if (last?.messages)
-        hits.value = [...hits.value, { queue, choice: { name, ...condition }, matches: last.messages }];
+      if (queue !== undefined) addHits([{ queue, name, messages: last?.messages ?? 0 }]);
     }
     return `Searched ${countWithNoun(queues, 'queue')} with dead letters.${hits.value.length > 0 ? '' : ` Found none. Not searched: ${search === '*' ? '' : 'other queues, '}MQTT sessions and forwards.`}`;
   };
