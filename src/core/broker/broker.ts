@@ -332,6 +332,11 @@ export class Broker {
     };
   }
 
+  /** Changes whenever a durable queue may have got a message that expires. */
+  get expiryVersion(): number {
+    return this.#state.checkpoints.expiryVersion;
+  }
+
   /** The part of `clientDrops` that raises an alert. Expiry, QoS 0 and the end of a session are the clients' own choice. */
   get droppedMessages(): number {
     return this.#state.clientDrops.total(['full', 'slow', 'tooLarge', 'failed']);

@@ -4,7 +4,13 @@
  * messages are checked for expiry when they are due for delivery (see `Message.hasExpired`).
  */
 import { turnsOf, type Cancel, type SlicedWork } from '../../base/index.ts';
-import { isOverdue, queuedBytes, queuedTimes, type MessageQueue } from '../../core/broker/index.ts';
+import {
+  isOverdue,
+  queuedBytes,
+  queuedTimes,
+  type DeclaredQueueView,
+  type MessageQueue,
+} from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 
 /** The interval between two sweeps, and the same while a queue has more to check, or more to drop. */
@@ -18,16 +24,18 @@ type Range = { from: number; to: number; dueAt: number };
 type SweepProgress = { through: number; ranges: Range[] };
 
 export type SweptQueue = Readonly<{ queue: MessageQueue; expire: (numbers: readonly number[]) => void }>;
+/** `mayExpire`: returns false if the queue needs no sweep until it gets a message that expires. */
+type SweptQueues = (mayExpire: (queue: MessageQueue) => boolean) => Iterable<SweptQueue | null>;
 type SweepDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'isThrottling'>;
 
 export class MessageExpirySweep implements BrokerPlugin {
   readonly #deps: SweepDeps;
-  readonly #queues: () => Iterable<SweptQueue | null>;
+  readonly #queues: SweptQueues;
   #progress = new WeakMap<MessageQueue, SweepProgress>();
   #cancel: Cancel = () => undefined;
 
   /** Each of the `queues` is used in the turn in which it is yielded. Null: one that needs no sweep. */
-  constructor(deps: SweepDeps, queues: () => Iterable<SweptQueue | null>) {
+  constructor(deps: SweepDeps, queues: SweptQueues) {
     this.#deps = deps;
     this.#queues = queues;
   }
@@ -45,7 +53,7 @@ export class MessageExpirySweep implements BrokerPlugin {
   *#sweepAll(): SlicedWork<number> {
     const { pieceSteps } = turnsOf(this.#deps.clock);
     let waitMs: number = SWEEP_MS;
-    for (const swept of this.#queues()) {
+    for (const swept of this.#queues((queue) => this.#hasWork(queue, Number.MAX_VALUE))) {
       if (this.#deps.isThrottling()) break;
       const left = { messages: pieceSteps, bytes: PIECE_BYTES };
       if (swept !== null) waitMs = Math.min(waitMs, this.#sweep(swept, left));
@@ -57,7 +65,7 @@ export class MessageExpirySweep implements BrokerPlugin {
   /** Returns the time until this queue needs the next sweep. */
   #sweep({ queue, expire }: SweptQueue, left: { messages: number; bytes: number }): number {
     const now = this.#deps.pairClock.now();
-    if (!this.#isDue(queue, now)) return SWEEP_MS;
+    if (now < queue.expiresFrom || !this.#hasWork(queue, now)) return SWEEP_MS;
     const ranges = this.#rangesOf(queue, left.messages);
     const expired: number[] = [];
     const isSpent = (): boolean => left.messages <= 0 || left.bytes <= 0;
@@ -87,11 +95,10 @@ export class MessageExpirySweep implements BrokerPlugin {
     return !isSpent() ? SWEEP_MS : expired.length > 0 ? DROPPING_MS : CHECKING_MS;
   }
 
-  /** Reads nothing of the queue. */
-  #isDue(queue: MessageQueue, now: number): boolean {
-    if (now < queue.expiresFrom) return false;
+  /** Returns true if a part of the queue must be read by this pair time (ms). Reads nothing of it. */
+  #hasWork(queue: MessageQueue, by: number): boolean {
     const { through = 0, ranges = [] } = this.#progress.get(queue) ?? {};
-    return queue.expiringThrough > through || ranges.some(({ dueAt }) => dueAt <= now);
+    return queue.expiringThrough > through || ranges.some(({ dueAt }) => dueAt <= by);
   }
 
   /** Adds a range for new messages, removes those that are not needed, and joins short ones. */
@@ -114,15 +121,25 @@ export class MessageExpirySweep implements BrokerPlugin {
 }
 
 /** Returns the sweep for the queues that clients read. Dead letters don't expire. */
-export const createExpirySweep = (context: ConnectionContext): MessageExpirySweep =>
-  new MessageExpirySweep(context, function* () {
-    const { queues } = context.broker;
-    for (const { name, settings, queue } of queues.all()) {
+export function createExpirySweep(context: ConnectionContext): MessageExpirySweep {
+  /** `expiring`: those of `all` that had something to sweep at this version. */
+  let last: Readonly<{
+    all: readonly DeclaredQueueView[];
+    version: number;
+    expiring: readonly DeclaredQueueView[];
+  }> | null = null;
+  return new MessageExpirySweep(context, function* (mayExpire) {
+    const { queues, expiryVersion: version } = context.broker;
+    const [all, expiring] = [queues.all(), new Array<DeclaredQueueView>()];
+    for (const view of last?.all === all && last.version === version ? last.expiring : all) {
+      const { name, settings, queue } = view;
       // A queue that was purged or deleted during the sweep is empty.
-      const isSwept =
-        queue.length > 0 && settings.readers === 'clients' && !queues.deadLetterQueues.has(name);
+      const isExpiring = queue.length > 0 && settings.readers === 'clients' && mayExpire(queue);
+      if (isExpiring) expiring.push(view);
       const expire = (numbers: readonly number[]): void =>
         context.broker.queue(name)?.dispatcher.dropExpired(numbers);
-      yield isSwept ? { queue, expire } : null;
+      yield isExpiring && !queues.deadLetterQueues.has(name) ? { queue, expire } : null;
     }
+    last = { all, version, expiring };
   });
+}

@@ -1,5 +1,5 @@
 /** A message for a queue is refused, queued, confirmed, a dead letter, or counted as dropped. Source: docs/QUEUES.md. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Broker, NO_PROPERTIES, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
 import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
 import {
@@ -141,4 +141,17 @@ test('a dead letter outlives its expiry, and can be read', async () => {
     expect.stringContaining('=x q1'),
     1,
   ]);
+});
+
+test('the sweep visits only queues with messages that may expire, and finds one that gets such a message', async () => {
+  const harness = await server();
+  harness.commit(order());
+  await harness.run(3);
+  const { queue } = harness.broker.queues.get('orders')!;
+  const visits = vi.spyOn(queue, 'length', 'get');
+  await harness.run(3);
+  expect(visits).not.toHaveBeenCalled();
+  harness.commit(order({ expiresAt: harness.now() + 2_000 }));
+  await harness.run(4);
+  expect([harness.length(), harness.drops()?.expired]).toEqual([1, 1]);
 });

@@ -42,6 +42,8 @@ export class CheckpointTracker {
   /** Counts the messages in all queues that both servers keep. */
   readonly totals = new QueueTotals();
   nonEmptyQueues = 0;
+  /** See `Broker.expiryVersion`. */
+  expiryVersion = 0;
   /** See `Broker.observeQueues`. */
   observation: Observation | null = null;
   /** Counts the parts of the state that stay in memory. */

@@ -129,6 +129,7 @@ export class DurableQueue implements MessageQueue {
     if (message.expiresAt !== null) {
       this.expiringThrough = this.#next;
       this.expiresFrom = Math.min(this.expiresFrom, message.expiresAt);
+      this.#checkpoints.expiryVersion += 1;
     }
     this.#length += 1;
     this.#bytes += paged.bytes;
@@ -556,6 +557,7 @@ export class DurableQueue implements MessageQueue {
     }
     this.#subtract(this.#length - recount.messages, this.#bytes - recount.bytes);
     this.expiresFrom = 0;
+    this.#checkpoints.expiryVersion += 1;
     this.#forgetDamage();
     this.#markDirty();
     this.#advanceHead();
