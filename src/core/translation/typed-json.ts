@@ -41,7 +41,7 @@ export const isObject = (json: unknown): json is JsonObject =>
   typeof json === 'object' && json !== null && !Array.isArray(json);
 
 export const textFrom = (json: unknown, where: string): string =>
-  typeof json === 'string' && !/\p{Cs}/u.test(json) ? json : expected(where, 'text in quotation marks');
+  typeof json === 'string' && json.isWellFormed() ? json : expected(where, 'text in quotation marks');
 
 const listFrom = (json: unknown, where: string): readonly unknown[] =>
   Array.isArray(json) ? json : expected(where, 'a list');
@@ -56,11 +56,22 @@ export function bytesFrom(json: unknown, where: string): Buffer {
     : expected(where, 'text in base64');
 }
 
-export const timeJson = (ms: number): string | number =>
-  ms >= 0 && ms < 2.5e14 ? new Date(ms).toISOString() : ms;
+const DAY_MS = 86_400_000;
+/** Formatting a date is slow, and the messages of a queue share few days. */
+let lastDay = { number: 0, text: '1970-01-01' };
+
+const digits = (value: number, length = 2): string => String(Math.floor(value)).padStart(length, '0');
+
+export function timeJson(ms: number): string | number {
+  if (!(ms >= 0 && ms < 2.5e14)) return ms;
+  const [number, time] = [Math.floor(ms / DAY_MS), Math.floor(ms) % DAY_MS];
+  if (number !== lastDay.number) lastDay = { number, text: new Date(ms).toISOString().slice(0, 10) };
+  return `${lastDay.text}T${digits(time / 3_600_000)}:${digits((time / 60_000) % 60)}:${digits((time / 1_000) % 60)}.${digits(time % 1_000, 3)}Z`;
+}
 
 /** `Date` takes 30 February for a day in March. */
-const isRealDay = (day: string): boolean => new Date(day).getUTCDate() === Number(day.slice(8));
+const isRealDay = (day: string): boolean =>
+  day === lastDay.text || new Date(day).getUTCDate() === Number(day.slice(8));
 
 /** A time without a zone would depend on the server. */
 export function timeFrom(json: unknown, where: string): number {
@@ -186,9 +197,9 @@ export function valueOfType(type: string, json: unknown, where: string, depth = 
         ? { type, value: json.codePointAt(0) ?? 0 }
         : expected(where, 'one character');
     case 'uuid': {
-      const digits = textFrom(json, where).replaceAll('-', '');
-      return /^[\da-f]{32}$/i.test(digits)
-        ? { type, value: Buffer.from(digits, 'hex') }
+      const hex = textFrom(json, where).replaceAll('-', '');
+      return /^[\da-f]{32}$/i.test(hex)
+        ? { type, value: Buffer.from(hex, 'hex') }
         : expected(where, 'a UUID');
     }
     case 'string':

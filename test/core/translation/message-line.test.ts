@@ -1,5 +1,7 @@
 /** A message is the same after an export and import. Source: docs/operate/queues.md. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { AmqpWriter } from '../../../src/core/amqp/index.ts';
+import { timeJson } from '../../../src/core/translation/typed-json.ts';
 import { encodeMessageProperties, type MessageContent } from '../../../src/core/broker/index.ts';
 import { exportLine, importLine, LineError, withoutExpiry } from '../../../src/core/translation/index.ts';
 import { FileLines } from '../../../src/runtime/queues/messages/file-lines.ts';
@@ -154,4 +156,20 @@ test("operators see a JMS message in JMS's words", () => {
     ]),
   );
   expect(facts.join()).not.toMatch(/topic|QoS/);
+});
+
+test('an export encodes no usual message to check its line, and formats a date only for a new day', () => {
+  const content = amqpContent({ message_id: 'ID:1', application_properties: { n: 1 }, body: 'text' });
+  partsOf(content);
+  const spies = [vi.spyOn(AmqpWriter.prototype, 'take'), vi.spyOn(Date.prototype, 'toISOString')];
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
+  expect(partsOf({ ...content, arrivedAt: NOW }).join('')).toContain('"body":"text"');
+  partsOf({ ...content, arrivedAt: NOW + 1 });
+  expect(spies[0]).not.toHaveBeenCalled();
+  expect(spies[1]?.mock.calls.length).toBeLessThanOrEqual(1);
+});
+
+test('times are written as Date writes them', () => {
+  const times = [0, 0.9, 86_399_999, 86_400_000, 951_782_400_007, NOW, NOW + 3_723_045.5, 2.5e14 - 1];
+  expect(times.map(timeJson)).toEqual(times.map((ms) => new Date(ms).toISOString()));
 });
