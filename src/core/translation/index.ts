@@ -29,7 +29,7 @@ export {
   withRemainingDelay,
   type OutgoingTerms,
 } from './to-amqp.ts';
-export { bodyIncludes, bodyOf, toMqtt } from './to-mqtt.ts';
+export { bodyIncludes, shownBodyOf, bodyOf, toMqtt } from './to-mqtt.ts';
 export {
   originalQueueOf,
   withOriginalTopic,

@@ -59,16 +59,19 @@ export function toMqtt(content: MessageContent): MessageContent {
   return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt };
 }
 
-/** Returns true if the body, as `toMqtt` shows it, has this text. */
-export function bodyIncludes({ header, payload }: MessageContent, text: Buffer): boolean {
-  const isIn = (bytes: Uint8Array): boolean => bufferOf(bytes).includes(text);
+/** Returns the body as `toMqtt` shows it, and translates nothing else. */
+export function shownBodyOf({ header, payload }: MessageContent): Pick<Body, 'payload' | 'contentType'> {
   const message = header === undefined ? undefined : unlessMalformed(() => new AmqpMessage(payload));
-  if (message === undefined) return isIn(payload);
-  const body = bodyOf(message);
+  return message === undefined ? { payload, contentType: null } : bodyOf(message);
+}
+
+/** Returns true if that body has this text. */
+export function bodyIncludes(content: MessageContent, text: Buffer): boolean {
+  const body = shownBodyOf(content);
   // JSON escapes some characters.
   const isJson = body.contentType === 'application/json';
   return (
-    isIn(body.payload) ||
+    bufferOf(body.payload).includes(text) ||
     (isJson && bufferOf(body.payload).includes(JSON.stringify(text.toString()).slice(1, -1)))
   );
 }

@@ -14,7 +14,7 @@ import {
   type QueuedMessage,
 } from '../../../core/broker/index.ts';
 import type { Selector } from '../../../core/selector/index.ts';
-import { bodyIncludes, jmsViewOf, toMqtt } from '../../../core/translation/index.ts';
+import { bodyIncludes, jmsViewOf, shownBodyOf } from '../../../core/translation/index.ts';
 
 /** A message must meet all of them. */
 export type MessageConditions = Readonly<{
@@ -111,11 +111,12 @@ function hasAnywhere(content: MessageContent, lowerCase: string): boolean {
 
 /** Leaves out the name of the queue, which all its messages would match. */
 function textsOf(content: MessageContent): (string | null)[] {
-  const { address, payload, properties } = toMqtt(fromDeadLetter(content).content);
+  const original = fromDeadLetter(content).content;
+  const { address, properties } = original;
   const topic = address.startsWith(queueAddress('')) || isRoutedAddress(address) ? null : address;
   const publication = storedPublication(content);
   const route = publication && !isDefaultExchange(publication.exchange) ? Object.values(publication) : [];
-  const common = [UTF8.decode(payload), topic, ...route];
+  const common = [UTF8.decode(shownBodyOf(original).payload), topic, ...route];
   if (content.header !== undefined) {
     const jms = jmsViewOf(content, ALL);
     return [
