@@ -68,8 +68,12 @@ export function profileSizeText(bytes: number): string {
   return String(bytes);
 }
 
+/** `toLocaleString` would set one up for each number. It is made on first use, because that loads the locale's data. */
+let countFormat: Intl.NumberFormat | undefined;
+
 /** Separates thousands, for example `12,000`. */
-export const countText = (count: number): string => count.toLocaleString('en-US');
+export const countText = (count: number): string =>
+  (countFormat ??= new Intl.NumberFormat('en-US')).format(count);
 
 /** For example `1 message` or `12,000 messages`. */
 export const countWithNoun = (count: number, one: string, many = `${one}s`): string =>
