@@ -58,7 +58,13 @@ import { PairEvents } from './monitoring/pair-events.ts';
 import { PendingRestore } from './monitoring/pending-restore.ts';
 import { SalvageMonitor } from './monitoring/salvage-monitor.ts';
 import { DropMonitor } from './monitoring/drop-monitor.ts';
-import { allQueueReports, isManaged, queueReportsOf, sharedQueueNames } from './api/declared-queues.ts';
+import {
+  allQueueReports,
+  isManaged,
+  neededReportsOf,
+  queueReportsOf,
+  sharedQueueNames,
+} from './api/declared-queues.ts';
 import { DeclaredQueueMonitor } from './monitoring/declared-queue-monitor.ts';
 import { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
 import { createInternalPublish } from './internal-publish.ts';
@@ -197,14 +203,17 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
   closeLater(() => historyReplication.update('STOPPED'));
   const declaredQueueMonitor = new DeclaredQueueMonitor({
     ...common,
-    *queues() {
-      yield* queueReportsOf({
-        broker,
-        drops,
-        queueMeter,
-        resolver: opened.resolver,
-        profile: running.current,
-      });
+    *queues(needsReport) {
+      yield* neededReportsOf(
+        {
+          broker,
+          drops,
+          queueMeter,
+          resolver: opened.resolver,
+          profile: running.current,
+        },
+        needsReport,
+      );
       yield* monitoredSubscriptions(broker, queueMeter);
     },
     triggers: () => running.current.triggers,

@@ -57,7 +57,8 @@ export class DeadLetterQueues {
   isShared(name: string): boolean {
     // Only subscriptions and the server's own queues have a # in their names.
     if (name.includes('#')) return false;
-    return this.#names.has(name) || [...this.#patterns.keys()].some((one) => matchesPattern(name, one));
+    if (this.#names.has(name)) return true;
+    return this.#patterns.size > 0 && this.#patterns.keys().some((one) => matchesPattern(name, one));
   }
 
   has(name: string): boolean {

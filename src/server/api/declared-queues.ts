@@ -21,12 +21,13 @@ import { isQueueFound, QUEUE_SORTS, sortQueues, lacksConsumer } from '../../core
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import { dropAccountOf } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
+import type { QueueLevel } from '../monitoring/declared-queue-monitor.ts';
 import { queueNamed, sharedSubscriptionReport } from '../queues/shared-subscriptions.ts';
 import { declaredQueueSchema, queueDeclarationSchema } from '../../reports/index.ts';
 import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from './dead-letters.ts';
 import { endpoint } from './admin-endpoint.ts';
 import { bindingPage, bindingPageSchema } from './exchanges.ts';
-import { queueFactsIn, type QueueReportDeps } from './queue-facts.ts';
+import { queueFactsIn, queueFillOf, type QueueReportDeps } from './queue-facts.ts';
 import { queueSettingsOf, queueSettingsShape } from './queue-settings.ts';
 import { queueClientsOf, queueClientsSchema } from './queue-clients.ts';
 import { seesPreviews, seesQueue } from './visibility.ts';
@@ -130,6 +131,20 @@ export function* queueReportsOf(server: QueueListDeps, names = sharedQueueNames(
   }
 }
 
+/** Yields null for a queue whose report is not needed, so that the caller may pause. */
+export function* neededReportsOf(
+  server: QueueListDeps,
+  needsReport: (queue: QueueLevel) => boolean,
+): Generator<Row | null> {
+  const { broker } = server;
+  for (const name of sharedQueueNames(server)) {
+    const { deadLetters } = queueLengthsOf(server, name);
+    if (needsReport({ name, deadLetters, fill: queueFillOf(broker, broker.queues.get(name)) }))
+      yield* queueReportsOf(server, [name]);
+    else yield null;
+  }
+}
+
 function* selectedReports(
   server: ServerContext,
   query: URLSearchParams,
@@ -143,19 +158,19 @@ function* selectedReports(
     is('stalled'),
   ];
   const rows: Row[] = [];
+  const isListed = (one: string): boolean => isQueueFound(one, search) && seesQueue(operator, one);
   const add = (row: Row | null): void => {
-    if (row === null || !seesQueue(operator, row.name)) return;
-    if (isQueueFound(row.name, search) && (!isStalled || row.stall)) rows.push(row);
+    if (row !== null && (!isStalled || row.stall)) rows.push(row);
   };
   const names = sharedQueueNames(server);
-  for (const row of queueReportsOf(server, isOnly ? names.filter((one) => one === name) : names)) {
-    add(row);
+  for (const one of isOnly ? names.filter((other) => other === name) : names) {
+    if (isListed(one)) for (const row of queueReportsOf(server, [one])) add(row);
     yield;
   }
   if (!is('shared')) return rows;
   const { broker, queueMeter } = server;
   for (const queue of isOnly ? [queueNamed(broker, name ?? '')] : broker.durableQueues()) {
-    add(sharedSubscriptionReport(queue, queueMeter));
+    if (queue?.kind === 'shared' && isListed(queue.name)) add(sharedSubscriptionReport(queue, queueMeter));
     yield;
   }
   return rows;

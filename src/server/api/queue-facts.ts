@@ -1,5 +1,5 @@
 /** Reports what the queues of forwards and those that clients share have in common. */
-import { deadLetterQueueOf } from '../../core/broker/index.ts';
+import { deadLetterQueueOf, type DeclaredQueueView } from '../../core/broker/index.ts';
 import { DROP_ACCOUNTS } from '../../runtime/queues/index.ts';
 import type { ServerContext } from '../context.ts';
 import { fillOf } from '../queues/queue-flow.ts';
@@ -14,6 +14,9 @@ export const dropAccountsOf = ({ drops }: Pick<ServerContext, 'drops'>): DropAcc
     .map((origin) => ({ name: DROP_ACCOUNTS[origin], origin, drops: drops.of(DROP_ACCOUNTS[origin]) }))
     .filter((account) => account.drops.at !== null);
 
+export const queueFillOf = ({ space }: QueueReportDeps['broker'], found: DeclaredQueueView | null): number =>
+  found === null ? 0 : fillOf(found.queue, space.boundsOf(found));
+
 /** Returns a function that takes the name of a declared queue. */
 export function queueFactsIn({ broker, drops }: QueueReportDeps) {
   return (name: string) => {
@@ -22,7 +25,7 @@ export function queueFactsIn({ broker, drops }: QueueReportDeps) {
     const burstAt =
       isShared && found.terms?.redelivery === undefined ? broker.queues.bursts.lastAt(found.queue) : null;
     return {
-      fill: found === null ? 0 : fillOf(found.queue, broker.space.boundsOf(found)),
+      fill: queueFillOf(broker, found),
       drops: drops.of(name),
       deadLetterDrops: drops.of(deadLetterQueueOf(name)),
       ...(burstAt !== null && broker.queues.get(deadLetterQueueOf(name))?.queue.length ? { burstAt } : {}),

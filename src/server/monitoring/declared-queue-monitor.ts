@@ -25,12 +25,14 @@ export const SETTLING_MS = 25_000;
 
 /** A trigger with conditions on a queue's numbers, and how many queues are reported for it. */
 type Watch = { readonly name: string; readonly trigger: Trigger; count: number };
+/** The part of a queue's report that is cheap to get. */
+export type QueueLevel = Pick<QueueReport, 'name' | 'fill' | 'deadLetters'>;
 type Fields = EventFields<'named-queue'>;
 
 export type DeclaredQueueMonitorDeps = ConditionMonitorDeps &
   Readonly<{
-    /** Null: one that is not monitored. */
-    queues: () => Iterable<QueueReport | null>;
+    /** Null: one that is not monitored, or whose report is not needed. */
+    queues: (needsReport: (queue: QueueLevel) => boolean) => Iterable<QueueReport | null>;
     triggers: () => Triggers;
     pairTime: () => number;
     recorder: Pick<EventRecorder, 'emit' | 'announce'>;
@@ -54,7 +56,9 @@ export class DeclaredQueueMonitor extends ConditionMonitor<Report<'named-queue'>
   protected *check(): SlicedWork<number> {
     const watches = yield* this.#watches();
     const removed = new Set(this.reported.keys());
-    for (const row of this.#deps.queues()) {
+    const needsReport = ({ name, fill, deadLetters }: QueueLevel): boolean =>
+      watches.length > 0 || deadLetters > 0 || fillLevelOf(fill) !== 'well' || this.reported.has(name);
+    for (const row of this.#deps.queues(needsReport)) {
       if (row !== null) removed.delete(row.name);
       yield row !== null && this.#report(row.name, row, watches) ? EVENT_STEPS : 1 + watches.length;
     }

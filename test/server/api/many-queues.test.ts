@@ -1,11 +1,12 @@
 /** Looking at a server is cheap, however many queues it has. Source: docs/reference/limits.md, "Status and monitoring". */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AdminClient, HEALTH_ENDPOINTS, jsonLine, openAdmin } from '../../../src/admin/index.ts';
-import { turnsOf } from '../../../src/base/index.ts';
+import { countText, turnsOf } from '../../../src/base/index.ts';
 import { queueLines } from '../../../src/cli/status/queue-lines.ts';
 import { adviceFor } from '../../../src/core/verdict/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { openAdminPorts } from '../../../src/server/admin.ts';
+import { neededReportsOf } from '../../../src/server/api/declared-queues.ts';
 import type { ServerContext } from '../../../src/server/context.ts';
 import { DeclaredQueueMonitor } from '../../../src/server/monitoring/declared-queue-monitor.ts';
 import { WorstQueues } from '../../../src/server/monitoring/worst-queues.ts';
@@ -85,6 +86,10 @@ test('the list of queues is complete, is made in slices, and omits a queue that 
   const one = api.request('GET /declared-queues', { name: '7', only: 'yes' });
   await clock.run(1_000);
   expect((await one).queues).toMatchObject([{ name: '7' }]);
+  work.total = 0;
+  const found = api.request('GET /declared-queues', { search: '77*' });
+  await clock.run(1_000);
+  expect([(await found).matches, work.total]).toEqual([11, 11]);
 });
 
 test('queues are sampled in slices, and those that have never had a message are skipped', async () => {
@@ -111,6 +116,35 @@ test('the monitor checks the queues in slices, and reports each that needs it', 
   }).update(true);
   await clock.run(15_000);
   expect([work.total, work.most, emit.mock.calls.length]).toEqual([3_000, 100, 150]);
+});
+
+test('without a trigger on its numbers, the monitor makes a report only of a queue that needs attention', async () => {
+  const former = Object.fromEntries(QUEUES.slice(0, 50).map(({ name }) => [name, TERMS]));
+  const { broker, profile, drops, send, fail, commit } = await queueOperator({ former });
+  for (const name of Object.keys(former)) send(name, name === '7' ? ['a', 'b', 'c'] : ['a']);
+  fail('8', 0);
+  const [clock, flowOf] = [new SimClock(), vi.fn(() => null)];
+  const emit = vi.fn((event) => ({ ...event, at: 0, server: 'primary' }));
+  new DeclaredQueueMonitor({
+    ...{
+      guard,
+      clock,
+      recorder: { emit, inherit: () => undefined },
+      triggers: () => ({}),
+      pairTime: () => 0,
+    },
+    queues: (needsReport) => neededReportsOf({ broker, profile, drops, queueMeter: { flowOf } }, needsReport),
+    metadata: { read: () => null, write: () => undefined },
+  }).update(true);
+  await clock.run(15_000);
+  expect(flowOf).toHaveBeenCalledTimes(2);
+  commit({ type: 'purgeQueue', queue: broker.queues.get('7')?.opId });
+  await clock.run(10_000);
+  expect(emit.mock.calls.map(([{ fields }]) => `${fields.queue} ${fields.present}`)).toEqual([
+    '7 full',
+    '8 well',
+    '7 well',
+  ]);
 });
 
 test('a brief status has the worst queues and counts the others, without checking all each time', async () => {
@@ -142,6 +176,13 @@ test('a brief status has the worst queues and counts the others, without checkin
     ...whole,
     problems: [worstLine, shared.replace('148 more', '98 more'), 'And 50 more.'],
   });
+});
+
+test('the numbers of a long list share one formatter', () => {
+  const [single, made] = [vi.spyOn(Number.prototype, 'toLocaleString'), vi.spyOn(Intl, 'NumberFormat')];
+  onTestFinished(() => void [single, made].map((spy) => spy.mockRestore()));
+  expect([0, 0.25, 12_000, -1_234_567].map(countText)).toEqual(['0', '0.25', '12,000', '-1,234,567']);
+  expect(single.mock.calls.length + made.mock.calls.length).toBeLessThanOrEqual(1);
 });
 
 test('the text of the status names the worst ten', () => {
