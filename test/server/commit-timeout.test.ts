@@ -22,7 +22,7 @@ test('the wait for a commit ends when the server stops being active, and does no
 test('a command that arrives while the server drains does not start, so the other server can get it', async () => {
   const pair = await AmqpPair.start();
   const server = required(pair.primary.server ?? null, 'the active server');
-  const status = { waitUntil: (isSo: () => boolean) => pair.until(isSo, COMMIT_MS_MAX) };
+  const status = { waitUntil: async (isSo: () => boolean) => isSo() || pair.until(isSo, COMMIT_MS_MAX) };
   server.pair.requestSwitchover('a test');
   const context = { ...{ pair: server.pair, status }, profile: { server: 'primary' } };
   expect(await refuseUnlessActive(context as unknown as ServerContext)).toMatchObject({
