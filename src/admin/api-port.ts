@@ -177,6 +177,8 @@ async function sendResult(
   else if (hasLongList(found)) bytes = Buffer.concat(await turns.run(jsonLine(found)));
   else return sendJson(response, status, found);
   if (type === null && bytes.length <= GZIP_BYTES.most) return sendEncodedJson(response, status, bytes);
+  // The caller may have given up meanwhile, and `pipeline` would throw.
+  if (response.destroyed) return;
   const isCompressed = acceptsGzip(response.req) && bytes.length >= GZIP_BYTES.least;
   response.writeHead(status, {
     'content-type': type ?? 'application/json',
