@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { pipeline, Readable } from 'node:stream';
 import type { SecureContextOptions, TlsOptions } from 'node:tls';
-import { createGzip, gzipSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import {
   errorText,
   isLoopbackHost,
@@ -26,6 +26,7 @@ import { IdleConnectionLimiter } from './idle-connection-limiter.ts';
 import { hasLongList, jsonLine } from './json-line.ts';
 import { oneAtATime } from './pipelining.ts';
 import type { Principal } from './roles.ts';
+import { GZIP_LEVEL, slicedGzip } from './sliced-gzip.ts';
 
 const REQUEST_MS_MAX = 10_000;
 /** The web console polls every ten seconds. With a shorter timeout, each poll would need a new TLS connection. */
@@ -177,13 +178,15 @@ async function sendResult(
   else if (hasLongList(found)) bytes = Buffer.concat(await turns.run(jsonLine(found)));
   else return sendJson(response, status, found);
   if (type === null && bytes.length <= GZIP_BYTES.most) return sendEncodedJson(response, status, bytes);
+  const isCompressed = acceptsGzip(response.req) && bytes.length >= GZIP_BYTES.least;
+  if (isCompressed) bytes = await turns.run(slicedGzip(bytes));
   // The caller may have given up meanwhile, and `pipeline` would throw.
   if (response.destroyed) return;
-  const isCompressed = acceptsGzip(response.req) && bytes.length >= GZIP_BYTES.least;
   response.writeHead(status, {
     'content-type': type ?? 'application/json',
     'cache-control': 'no-store',
-    ...(isCompressed ? { 'content-encoding': 'gzip' } : { 'content-length': bytes.length }),
+    'content-length': bytes.length,
+    ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
   });
   // TLS encrypts all that it is given in one turn, so each piece waits for the previous one.
   async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -192,8 +195,7 @@ async function sendResult(
       yield bytes.subarray(at, at + PIECE_BYTES);
     }
   }
-  const steps = isCompressed ? [createGzip({ level: GZIP_LEVEL, chunkSize: PIECE_BYTES })] : [];
-  pipeline([Readable.from(pieces()), ...steps, response], () => undefined);
+  pipeline(pieces, response, () => undefined);
 }
 
 function splitUrl(
@@ -319,9 +321,8 @@ function errorHeaders(
 }
 const BASIC_CHALLENGE = 'Basic realm="Lockstep", charset="UTF-8"';
 
-/** A shorter answer gains nothing from gzip. A longer one is compressed on another thread, so that no client waits. */
+/** A shorter answer gains nothing from gzip. A longer one is compressed in slices, so that no client waits. */
 const GZIP_BYTES = { least: 1024, most: 128 * 1024 } as const;
-const GZIP_LEVEL = 1;
 
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   sendEncodedJson(response, status, Buffer.from(`${JSON.stringify(body)}\n`));
