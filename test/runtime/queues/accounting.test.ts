@@ -1,5 +1,6 @@
 /** A message for a queue is refused, queued, confirmed, a dead letter, or counted as dropped. Source: docs/QUEUES.md. */
 import { expect, test, vi } from 'vitest';
+import { required } from '../../../src/base/index.ts';
 import { Broker, NO_PROPERTIES, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
 import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
 import {
@@ -147,7 +148,7 @@ test('the sweep visits only queues with messages that may expire, and finds one 
   const harness = await server();
   harness.commit(order());
   await harness.run(3);
-  const { queue } = harness.broker.queues.get('orders')!;
+  const { queue } = required(harness.broker.queues.get('orders'), 'the queue');
   const visits = vi.spyOn(queue, 'length', 'get');
   await harness.run(3);
   expect(visits).not.toHaveBeenCalled();
