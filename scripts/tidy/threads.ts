@@ -32,7 +32,7 @@ const QUICK: Readonly<Record<string, RegExp>> = {
   'node:fs': /Sync$|^constants$|^watch$/,
   'node:dns': /^$/,
   'node:dns/promises': /^$/,
-  'node:zlib': /^crc32$|Sync$/,
+  'node:zlib': /^(constants|crc32)$|Sync$/,
   'node:crypto': /^(?!pbkdf2$|scrypt$|hkdf$|generateKey(Pair)?$|randomFill$|checkPrime$|generatePrime$)/,
 };
 
