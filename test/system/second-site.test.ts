@@ -56,8 +56,9 @@ test('the first site is retired only after a confirmation, stays so, and an oper
   await waitUntilRetired(pair);
   const force = () => pair.run('force-active', 'primary', ['--why', 'a test'], 'secondary is off\n');
   expect(await force()).toMatchObject(refused('lockstep unretire'));
-  const { problems } = await pair.client('secondary').get('/problems');
-  expect(problems[0].text).toMatch(/^DOWN.*retired by the archive north.*\(fire\)/);
+  await expect
+    .poll(async () => (await pair.client('secondary').get('/problems')).problems[0].text)
+    .toMatch(/^DOWN.*retired by the archive north.*\(fire\)/);
   expect(pair.server('primary').states()).toEqual(['WAITING']);
 
   expect(await pair.run('unretire --on', 'secondary', SECOND_IS_OFF)).toMatchObject({ code: 0 });
