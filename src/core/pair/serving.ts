@@ -5,7 +5,7 @@
 import type { PairFact } from './facts.ts';
 import type { PairContext } from './context.ts';
 import { repeatOffer, stepDown } from './reactions-lifecycle.ts';
-import { bothStopWarning, contextUpdate, isFenced } from './reactions-peer.ts';
+import { bothStopWarning, contextUpdate, isFenced, knowsHigherEpoch } from './reactions-peer.ts';
 import { does } from './machine-setup.ts';
 
 /** Remembers what the peer reports and what happens to the lock, and does nothing else. */
@@ -49,6 +49,15 @@ export const fenced = {
   },
   diskFailed: { target: '#WAITING', description: FENCED, actions: down('own disk failed') },
 } as const;
+
+/** For `always`, because the higher epoch may have been seen while the claim was being written. */
+export const belowSeenEpoch = {
+  guard: ({ context }: Readonly<{ context: PairContext }>) => knowsHigherEpoch(context),
+  target: '#WAITING',
+  description: FENCED,
+  actions: does(() => stepDown('the peer knows a higher epoch; claiming again above it')),
+};
+
 /** The arguments of a guard, for guards defined outside their transition. */
 export type GuardArgs<T extends PairFact['type']> = {
   context: PairContext;

@@ -5,12 +5,12 @@
 import { otherServer } from '../../base/index.ts';
 import { whyProofFails } from './grow.ts';
 import type { PairContext } from './context.ts';
-import { offerSession, stepDown } from './reactions-lifecycle.ts';
-import { contextUpdate, knowsHigherEpoch, leavesRole } from './reactions-peer.ts';
+import { offerSession } from './reactions-lifecycle.ts';
+import { contextUpdate, leavesRole } from './reactions-peer.ts';
 import { needsPeer, requireEffect } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { rewriting } from './rewrite-steps.ts';
-import { down, FENCED, fenced, listens, offersAnew, type GuardArgs } from './serving.ts';
+import { belowSeenEpoch, down, FENCED, fenced, listens, offersAnew, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 import { shrinking } from './shrink-steps.ts';
 
@@ -65,12 +65,7 @@ export const ACTIVE_SYNC = createStateConfig({
       always: [
         // The channel was lost while the claim was being written.
         { guard: ({ context }) => context.met === null, target: '#STANDALONE', description: ALONE },
-        {
-          guard: ({ context }) => knowsHigherEpoch(context),
-          target: '#WAITING',
-          description: FENCED,
-          actions: does(() => stepDown('the peer knows a higher epoch; claiming again above it')),
-        },
+        belowSeenEpoch,
       ],
       on: { joinerNear: 'proving', peerReported: offersAnew },
     },

@@ -8,7 +8,7 @@ import { contextUpdate, leavesRole } from './reactions-peer.ts';
 import { mayResumePassive } from './resume.ts';
 import { keepsLock } from './lost-lock.ts';
 import { refilling, refills, refillsLater } from './refill-steps.ts';
-import { fenced, listens, offersAnew } from './serving.ts';
+import { belowSeenEpoch, fenced, listens, offersAnew } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 import { givesUpPeer, shrinking } from './shrink-steps.ts';
 
@@ -40,7 +40,7 @@ export const ACTIVE = createStateConfig({
      */
     catchingUp: {
       entry: does((context) => (context.met === null ? {} : offerSession(context))),
-      always: { guard: ({ context }) => context.met === null, target: 'shrinking' },
+      always: [{ guard: ({ context }) => context.met === null, target: 'shrinking' }, belowSeenEpoch],
       on: { joinerNear: 'levelling', peerReported: offersAnew },
     },
     /**

@@ -1,11 +1,9 @@
 /** STANDALONE: serving alone, with the lock. Source: PROTOCOL.md §3; REASONS.md C3. */
 import { isJoinable, peerState } from './context.ts';
 import { takeLockEffect, reacquireLockEffects } from './reactions-claim.ts';
-import { stepDown } from './reactions-lifecycle.ts';
-import { knowsHigherEpoch } from './reactions-peer.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
 import { findsDamage, keepsLock } from './lost-lock.ts';
-import { down, FENCED, fenced, listens } from './serving.ts';
+import { belowSeenEpoch, down, FENCED, fenced, listens } from './serving.ts';
 import { createStateConfig, does } from './machine-setup.ts';
 
 const LOCK_GONE = 'lock lost and not regained within `activeLockReacquisitionInterval`';
@@ -21,12 +19,7 @@ export const STANDALONE = createStateConfig({
     diskFailed: fenced.diskFailed,
   },
   always: [
-    {
-      guard: ({ context }) => knowsHigherEpoch(context),
-      target: '#WAITING',
-      description: FENCED,
-      actions: does(() => stepDown('the peer knows a higher epoch; claiming again above it')),
-    },
+    belowSeenEpoch,
     {
       guard: ({ context }) => isJoinable(context) && peerState(context) === 'WAITING',
       target: '#ACTIVE_SYNC',

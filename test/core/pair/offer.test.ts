@@ -107,3 +107,24 @@ test('an offer is forgotten when its maker reports that it serves nothing (Fence
   expect(stateOf(snapshot)).toBe('WAITING');
   expect(effects.map(({ type }) => type)).not.toContain('join');
 });
+
+test.each([
+  ['only itself', claimed.inSync],
+  ['both servers', record().inSync],
+])(
+  'a claim that names %s ends if the peer was active in a higher epoch before it was open (Fence)',
+  (_, inSync) => {
+    const ahead = {
+      ...shrinking.report,
+      serving: { epoch: epoch(6), claimId: claimId('claim-6'), number: 1 },
+    };
+    const { snapshot } = after([
+      ...claims.slice(0, -4),
+      { type: 'recordWritten', record: { ...claimed, inSync } },
+      { type: 'recordSaved' },
+      { type: 'channelUp', mine: secondary, theirs: { ...shrinking, report: ahead } },
+      { type: 'epochOpened', store: store('secondary') },
+    ]);
+    expect(stateOf(snapshot)).toBe('WAITING');
+  },
+);
