@@ -30,7 +30,7 @@ import {
 import { encodeStompFrame, StompDecoder } from '../../core/stomp/index.ts';
 import { splitAddress } from '../../core/translation/index.ts';
 
-export type ClientDeps = Readonly<{
+type ClientDeps = Readonly<{
   /** Differs for each connection, because the server remembers the IDs of messages. */
   id: string;
   write: (bytes: Uint8Array) => void;
