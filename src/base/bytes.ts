@@ -4,7 +4,7 @@
  * nothing is imported for it.
  */
 import { assert } from './assert.ts';
-import { putShortAscii } from './utf8.ts';
+import { isAsciiAt, putShortAscii } from './utf8.ts';
 
 /** For the small fields after a large value, which would otherwise copy it into a buffer of twice the size. */
 const SPARE_BYTES = 1024;
@@ -52,8 +52,9 @@ export class ByteWriter {
   }
 
   u8(value: number): this {
+    if (value < 0 || value > 0xff) throw new RangeError(`${value} does not fit into a u8`);
     this.#ensureCapacity(1);
-    this.#end = this.#buffer.writeUInt8(value, this.#end);
+    this.#buffer[this.#end++] = value;
     return this;
   }
 
@@ -194,16 +195,8 @@ export class ByteReader {
   /** Like `text`, but faster for one that repeats. A map also finds the same string faster than a copy. */
   repeatedText(field: 'address' | 'sender' = 'address'): string {
     const [last, at] = [this.#repeated[field], this.#at];
-    let same = 0;
-    if (this.u32() === last.length)
-      while (
-        same < last.length &&
-        last.charCodeAt(same) < 0x80 &&
-        this.#bytes[this.#at + same] === last.charCodeAt(same)
-      )
-        same += 1;
-    if (same > 0 && same === last.length) {
-      this.#at += same;
+    if (this.u32() === last.length && last !== '' && isAsciiAt(this.#bytes, this.#at, last)) {
+      this.#at += last.length;
       return last;
     }
     this.#at = at;

@@ -92,7 +92,7 @@ export {
   timeOfDay,
 } from './format.ts';
 export { isAscii, isUtf8 } from './utf8-check.ts';
-export { putText, textSize } from './utf8.ts';
+export { isAsciiAt, putText, textSize } from './utf8.ts';
 export {
   byJmsProtocol,
   JMS_PROTOCOLS,

@@ -28,3 +28,12 @@ export function putShortAscii(bytes: Buffer, text: string, at: number): boolean 
   }
   return true;
 }
+
+/** Returns true if the text is ASCII, and the bytes have it at this position. */
+export function isAsciiAt(bytes: Uint8Array, at: number, text: string): boolean {
+  for (let n = 0; n < text.length; n += 1) {
+    const code = text.charCodeAt(n);
+    if (code >= 0x80 || bytes[at + n] !== code) return false;
+  }
+  return true;
+}

@@ -16,6 +16,9 @@ import { REASON } from './reasons.ts';
 /** First bytes of a TLS connection. No CONNECT starts with them. Source: RFC 8446 §5.1. */
 const [TLS_HANDSHAKE, TLS_VERSION] = [0x16, 0x03] as const;
 
+/** Each connection keeps its last topic, unless it has more characters. */
+const KEPT_TOPIC_MAX = 256;
+
 /**
  * Clears the DUP flag, except in a PUBLISH. MQTT 3.1 also sets it in a repeated PUBREL, SUBSCRIBE or
  * UNSUBSCRIBE, where it has no meaning. Source: MQTT 3.1 §2.1.
@@ -125,6 +128,7 @@ abstract class PacketFramer<P> {
 /** Reads the packets of clients. */
 export class Decoder extends PacketFramer<Packet> {
   #isV31 = false;
+  #lastTopic = '';
 
   /** True after a CONNECT of MQTT 3.1, whose level counts as that of 3.1.1. */
   get isV31(): boolean {
@@ -137,8 +141,16 @@ export class Decoder extends PacketFramer<Packet> {
   }
 
   protected override parse(head: number, bytes: Buffer, start: number, end: number): Packet {
-    const packet = parsePacket(this.level, this.#isV31 ? withoutDup(head) : head, bytes, start, end);
-    if (packet.type === 'connect') {
+    const packet = parsePacket(
+      this.level,
+      this.#isV31 ? withoutDup(head) : head,
+      bytes,
+      start,
+      end,
+      this.#lastTopic,
+    );
+    if (packet.type === 'publish') this.#lastTopic = packet.topic.length > KEPT_TOPIC_MAX ? '' : packet.topic;
+    else if (packet.type === 'connect') {
       this.level = packet.level;
       this.#isV31 = packet.isV31;
     }

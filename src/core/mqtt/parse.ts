@@ -24,10 +24,11 @@ export function parsePacket(
   bytes: Buffer,
   start: number,
   end: number,
+  lastTopic: string,
 ): Packet {
   const reader = new PacketReader(level, bytes, start, end);
   const type = head >> 4;
-  if (type === PACKET.publish) return parsePublish(head & 0x0f, reader);
+  if (type === PACKET.publish) return parsePublish(head & 0x0f, reader, lastTopic);
   const packet = parseOther(type, head & 0x0f, reader);
   if (packet.type !== 'foreignConnect') reader.close();
   return packet;
@@ -64,15 +65,14 @@ function parseOther(type: number, flags: number, reader: PacketReader): Packet {
   }
 }
 
-/** `flags`: the lower half of the first byte. */
-export function parsePublish(flags: number, reader: PacketReader): Publish {
+/** `flags`: the lower half of the first byte. `lastTopic`: a valid one. If it repeats, maps find the same string faster than a copy. */
+export function parsePublish(flags: number, reader: PacketReader, lastTopic = ''): Publish {
   const { level } = reader;
   const qos = qosOf((flags >> 1) & 3);
   if (qos === null) throw malformed(level, CLAUSE.publishQos[level], 'both QoS bits set');
   const isDup = (flags & 8) !== 0;
   if (qos === 0 && isDup) throw malformed(level, CLAUSE.dup[level], 'DUP set with QoS 0');
-  const topic = reader.text();
-  if (topic !== '' || level !== 5) checkTopicName(level, topic);
+  const topic = reader.skipIf(lastTopic) ? lastTopic : readTopic(reader);
   const packetId = qos === 0 ? 0 : reader.packetId();
   const properties = level === 5 ? readMessageProperties(reader, 'publish') : null;
   if (topic === '' && properties?.alias === 0)
@@ -90,6 +90,12 @@ export function parsePublish(flags: number, reader: PacketReader): Publish {
     expirySeconds: properties === null ? null : properties.expirySeconds,
     isText: properties !== null && properties.isText,
   };
+}
+
+function readTopic(reader: PacketReader): string {
+  const topic = reader.text();
+  if (topic !== '' || reader.level !== 5) checkTopicName(reader.level, topic);
+  return topic;
 }
 
 /** The clause that lists the allowed reasons. */

@@ -2,7 +2,7 @@
  * Reads the fields of one packet in order, and refuses any that are malformed. Source: MQTT 3.1.1 §1.5; MQTT
  * 5.0 §1.5.
  */
-import { isUtf8 } from '../../base/index.ts';
+import { isAsciiAt, isUtf8 } from '../../base/index.ts';
 import { CLAUSE } from './clauses.ts';
 import { malformed, unexpected } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
@@ -40,7 +40,7 @@ export class PacketReader {
   }
 
   u16(): number {
-    return this.#bytes.readUInt16BE(this.#step(2));
+    return this.#u16At(this.#step(2));
   }
 
   u32(): number {
@@ -80,6 +80,15 @@ export class PacketReader {
     const text = this.#bytes.toString('utf8', at, at + size);
     this.#checkText(text, at, size);
     return text;
+  }
+
+  /** Skips the next string if it is this ASCII text, which is not empty. That is faster than decoding it. */
+  skipIf(text: string): boolean {
+    const size = text.length;
+    if (size === 0 || this.left < 2 + size || this.#u16At(this.#at) !== size) return false;
+    if (!isAsciiAt(this.#bytes, this.#at + 2, text)) return false;
+    this.#at += 2 + size;
+    return true;
   }
 
   /** Checks a string without creating it. */
@@ -132,6 +141,10 @@ export class PacketReader {
   close(): void {
     if (this.left > 0)
       throw malformed(this.level, CLAUSE.remainingLength[this.level], `${this.left} bytes too many`);
+  }
+
+  #u16At(at: number): number {
+    return ((this.#bytes[at] ?? 0) << 8) | (this.#bytes[at + 1] ?? 0);
   }
 
   #step(size: number): number {

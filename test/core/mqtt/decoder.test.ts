@@ -46,6 +46,19 @@ test('whatever comes, the decoder gives packets or a violation, and never anythi
   );
 });
 
+test('a topic that resembles the one before it is read and checked by itself', () => {
+  const publish = (topic: Buffer): Buffer => Buffer.from([0x30, 2 + topic.length, 0, topic.length, ...topic]);
+  const topicsOf = (...topics: (string | Buffer)[]): unknown[] =>
+    decodeAll(topics.map((topic) => publish(Buffer.from(topic)))).map((packet) =>
+      Reflect.get(packet, 'topic'),
+    );
+  const topics = ['a/b', 'a/b', 'a/c', 'a/cd', 'a/c', 'é', 'é', 'Ã©', 'é'];
+  expect(topicsOf(...topics)).toEqual(topics);
+  expect(() => topicsOf('a/b', 'a/#')).toThrow(/wildcard/);
+  expect(() => topicsOf('é', Buffer.from([0xe9]))).toThrow(/not UTF-8/);
+  expect(() => topicsOf('')).toThrow(/empty topic/);
+});
+
 test('a packet that announces more than packetSizeMax is refused before its body has come, with 0x95 in MQTT 5', () => {
   // PUBLISH with a remaining length of 268435455.
   expect(violationOf('30 ffffff7f', { packetSizeMax: 1024 })).toMatch(

@@ -77,7 +77,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
   /** The client was told that it has no session, because the rules had removed a subscription. */
   #mustSubscribe = false;
   #publishedAt = -Infinity;
-  /** Pair time (ms) of the last packet. */
+  /** Pair time (ms) of the last read. Asking the clock for each packet would cost 2 % of the CPU time. */
   #readAt = 0;
 
   constructor(
@@ -148,6 +148,7 @@ export class MqttHandler implements ProtocolHandler, Waiter {
 
   read(): void {
     const connection = this.#connection;
+    this.#readAt = this.#context.pairClock.now();
     try {
       this.#admit();
       while (connection.isOpen && !connection.mustWait) {
@@ -253,7 +254,6 @@ export class MqttHandler implements ProtocolHandler, Waiter {
     if (packet === null) return null;
     this.#context.traffic.packetsIn += 1;
     if (this.#mustSubscribe && packet.type === 'subscribe') this.#removeLossMark();
-    this.#readAt = this.#context.pairClock.now();
     if (packet.type === 'publish') {
       const { traffic } = this.#connection;
       traffic.received(packet.payload.length, this.#readAt);
@@ -440,9 +440,8 @@ export class MqttHandler implements ProtocolHandler, Waiter {
 
   /** Returns true if the client publishes rarely. Must be called once per message. */
   #isInfrequent(): boolean {
-    const now = this.#context.clock.now();
-    const isInfrequent = now - this.#publishedAt >= INFREQUENT_MS;
-    this.#publishedAt = now;
+    const isInfrequent = this.#readAt - this.#publishedAt >= INFREQUENT_MS;
+    this.#publishedAt = this.#readAt;
     return isInfrequent;
   }
 
