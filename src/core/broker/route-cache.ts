@@ -26,6 +26,8 @@ export type Recipients = Readonly<{
   route?: Pick<ExchangeRoute, 'steps' | 'readsHeaders'> | undefined;
 }>;
 
+type Route = Readonly<{ address: string; recipients: Recipients }>;
+
 /** Limits for the number of addresses and for all their recipients together. */
 const ADDRESSES_MAX = 4096;
 const RECIPIENTS_MAX = 16_384;
@@ -39,20 +41,21 @@ const SKIPPED_MAX = 16 * ADDRESSES_MAX;
 const ADDRESS_LENGTH_MAX = 256;
 
 export class RouteCache {
-  #byAddress = new Map<string, Recipients>();
+  #byAddress = new Map<string, Route>();
   #count = 0;
   #skipped = 0;
   /** The latest result is kept in any case, because each message asks several times. */
-  #last: Readonly<{ address: string; recipients: Recipients }> | null = null;
+  #last: Route | null = null;
 
   get(address: string): Recipients | undefined {
-    return (
-      this.#byAddress.get(address) ?? (this.#last?.address === address ? this.#last.recipients : undefined)
-    );
+    if (this.#last?.address === address) return this.#last.recipients;
+    const found = this.#byAddress.get(address);
+    if (found !== undefined) this.#last = found;
+    return found?.recipients;
   }
 
   set(address: string, recipients: Recipients): void {
-    this.#last = { address, recipients };
+    const route = (this.#last = { address, recipients });
     const count = recipients.sessions.length + recipients.queues.length;
     if (count > RECIPIENTS_MAX || address.length > ADDRESS_LENGTH_MAX) return;
     if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) {
@@ -60,7 +63,7 @@ export class RouteCache {
       if (this.#skipped < SKIPPED_MAX) return;
       this.clear();
     }
-    this.#byAddress.set(address, recipients);
+    this.#byAddress.set(address, route);
     this.#count += count;
   }
 
