@@ -16,7 +16,7 @@ import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts'
 import {
   confirm,
   confirmDrops,
-  fetchQueues,
+  fetchQueue,
   rowIn,
   sendCommand,
   YES,
@@ -65,9 +65,9 @@ const settingsIn = (flags: SettingsFlags) => ({
 });
 
 async function define(type: 'create' | 'set', name: string, flags: SettingsFlags): Promise<void> {
-  const page = await fetchQueues(flags);
-  if (type === 'set' && rowIn(page, name) === null) return;
-  const [settings, { reset }] = [settingsIn(flags), flags];
+  if (type === 'set' && rowIn(await fetchQueue(flags, name), name) === null) return;
+  const [settings, { reset, deadLetterQueue }] = [settingsIn(flags), flags];
+  const [target] = deadLetterQueue === undefined ? [] : (await fetchQueue(flags, deadLetterQueue)).queues;
   await confirmDrops(flags, { type, name, settings, reset });
   const report = await sendCommand(flags, { type, name, settings, reset });
   if (report === null) return;
@@ -78,7 +78,6 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${shellQuote(`$queue/${stripUnprintable(name)}`)}`,
   );
   printWarnings(report.warnings);
-  const target = page.queues.find((row) => row.name === flags.deadLetterQueue);
   if (target !== undefined && target.messages > 0 && target.deadLetterQueue !== target.name)
     printWarnings([
       `${quoteClientId(target.name)} is now a dead-letter queue, so its ${countWithNoun(target.messages, 'message counts', 'messages count')} as dead. To undo that, use --reset deadLetterQueue`,
@@ -104,7 +103,7 @@ export function addPauseCommands(group: Command): void {
 }
 
 async function pause(type: 'pause' | 'resume', name: string, flags: QueueFlags): Promise<void> {
-  if (rowIn(await fetchQueues(flags), name) === null) return;
+  if (rowIn(await fetchQueue(flags, name), name) === null) return;
   await confirmDrops(flags, { type, name });
   const report = await sendCommand(flags, { type, name });
   if (report === null) return;
@@ -124,10 +123,10 @@ export function addDeleteCommands(group: Command): void {
 }
 
 async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: boolean }>): Promise<void> {
-  const page = await fetchQueues(flags);
+  const page = await fetchQueue(flags, typed);
   const name = flags.deadLetters ? sourceQueueOf(typed) : listedName(page, typed);
   const deadLetters = flags.deadLetters || name !== typed;
-  const row = rowIn(page, name);
+  const row = rowIn(name === typed ? page : await fetchQueue(flags, name), name);
   if (row === null) return;
   const noun = deadLetters ? 'dead letter' : 'message';
   const { deadLetterQueue = name } = row;
@@ -157,7 +156,7 @@ async function purge(typed: string, flags: QueueFlags & Readonly<{ deadLetters: 
 }
 
 async function remove(name: string, flags: QueueFlags): Promise<void> {
-  const page = await fetchQueues(flags, name, { only: 'yes' });
+  const page = await fetchQueue(flags, name);
   const bound = page.details?.bound?.total ?? 0;
   const bindings =
     bound === 0

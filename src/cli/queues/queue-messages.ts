@@ -10,7 +10,7 @@ import { ownServerCommand } from '../target-options.ts';
 import { reportHeldMessages } from '../terminal/message-numbers.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { choiceOf, chosenText, reportMissing, withChoice, type ChoiceFlags } from './message-choice.ts';
-import { confirm, confirmRepeats, fetchQueues, rowIn, YES, type QueueFlags } from './queue-requests.ts';
+import { confirm, confirmRepeats, fetchQueue, rowIn, YES, type QueueFlags } from './queue-requests.ts';
 
 type ChangeFlags = ChoiceFlags & Readonly<{ to?: string; all: boolean }>;
 
@@ -66,7 +66,7 @@ export async function changeMessages(
 ): Promise<void> {
   const { to = '' } = flags;
   const [servers, choice] = [await serversOf(flags.on, flags), choiceOf(name, numbers, flags)];
-  const row = type === 'delete' || isDeadLetterQueue(to) ? undefined : rowIn(await fetchQueues(flags), to);
+  const row = type === 'delete' || isDeadLetterQueue(to) ? undefined : rowIn(await fetchQueue(flags, to), to);
   if (row === null) return;
   const isReturn = type === 'move' && name === to && row?.deadLetterQueue === to;
   const counted = await runTask(servers, { type: 'count', ...choice });
@@ -118,7 +118,7 @@ export async function reportHolders(
     process.exitCode = exitCode('refused');
   }
   if (!report.held) return;
-  const page = await nullIfUnavailable(() => fetchQueues(flags, name, { only: 'yes' }));
+  const page = await nullIfUnavailable(() => fetchQueue(flags, name));
   const holders = page?.clients?.consumers.filter(({ unacknowledged }) => unacknowledged > 0) ?? [];
   const forwards = holders.flatMap(({ forward }) => forward ?? []);
   const clients = holders.filter(({ forward }) => forward === undefined);

@@ -30,6 +30,10 @@ export const fetchQueues = async (
     client.get('/declared-queues', { name, ...more }, { timeoutMs: LIST_MS_MAX }),
   );
 
+/** Has only the row of this queue, because a list of thousands is slow. */
+export const fetchQueue = (flags: QueueFlags, name: string): Promise<QueuesPage> =>
+  fetchQueues(flags, name, { only: 'yes' });
+
 /** Dead letters have a row of their own only if a profile or a command has declared their queue. */
 export const listedName = ({ queues }: QueuesPage, name: string): string =>
   queues.some((one) => one.name === name) ? name : sourceQueueOf(name);

@@ -27,6 +27,7 @@ import { addFindCommand } from './queue-find.ts';
 import { addMessageCommands, changeMessages, reportHolders } from './queue-messages.ts';
 import {
   confirmRepeats,
+  fetchQueue,
   fetchQueues,
   rowIn,
   sendCommand,
@@ -95,7 +96,7 @@ export function addQueueCommand(program: Command): void {
 }
 
 async function returnDeadLetters(typed: string, numbers: number[], flags: ChoiceFlags): Promise<void> {
-  const { queues } = await fetchQueues(flags, typed, { only: 'yes' });
+  const { queues } = await fetchQueue(flags, typed);
   const isNamed = queues.some((row) => row.name === typed && row.deadLetterQueue === typed);
   const name = isNamed ? typed : sourceQueueOf(typed);
   if (hasConditions(flags) || (flags.from ?? flags.before ?? flags.count) !== undefined)

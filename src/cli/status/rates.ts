@@ -4,7 +4,7 @@ import { bytesText, countText, durationText, minuteText, type ServerName } from 
 import { rateText } from '../../core/verdict/index.ts';
 import { readFromActive } from '../access/active-server.ts';
 import { serversOf } from '../access/servers.ts';
-import { fetchQueues, rowIn } from '../queues/queue-requests.ts';
+import { fetchQueue, rowIn } from '../queues/queue-requests.ts';
 import { ownServerCommand, type ResponseOf, type TargetOptions } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { tableLines } from '../terminal/table.ts';
@@ -53,8 +53,7 @@ export function addRatesCommand(program: Command): void {
         client.get('/queue-history', { name, range }),
       );
       // This reports the unknown name.
-      if (history.points === null && rowIn(await fetchQueues(flags, name, { only: 'yes' }), name) === null)
-        return;
+      if (history.points === null && rowIn(await fetchQueue(flags, name), name) === null) return;
       print(history, QUEUE_COLUMNS, flags);
     });
 }
