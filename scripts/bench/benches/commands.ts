@@ -1,28 +1,29 @@
-/** Measures what a large pair costs while it is idle, and what its commands and reports cost. */
-import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
-import { connect } from 'node:net';
+/** Measures what a large pair costs while it is idle, and what its commands, reports and new clients cost. */
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import type { ServerName } from '../../../src/base/index.ts';
-import type { PairUnderTest } from '../../../test/support/processes/pair.ts';
-import { withAmqpLoad } from '../amqp-sockets.ts';
-import { succeed } from '../archive-process.ts';
+import { ARCHIVE, lockstep, startedArchive, succeed } from '../archive-process.ts';
 import type { Bench } from '../bench.ts';
-import { addListener, startedPair } from '../brokers.ts';
-import { subscribed } from '../mqtt-load.ts';
-import { childrenCpuSeconds, cpuSeconds } from '../processes.ts';
+import { startedPair } from '../brokers.ts';
+import { CommandPoints } from '../command-points.ts';
+import { shapesProgram } from '../jms/shapes.ts';
+import { declarationsFile, largePair, type LargePair } from '../large-pair.ts';
 import type { Sample } from '../report.ts';
+import { ROUND_TRIPS } from '../round-trips.ts';
 import { sleep, type Point, type Session } from '../session.ts';
 
-/** The monitors poll once in this time. */
-const IDLE_MS = 10_000;
-const CONNECTIONS = 200;
+/** The slowest monitors poll once in this time. */
+const IDLE_MS = 20_000;
+const CLIENTS = 100;
+const PATHS = '/status /problems /events /history /clients /user-traffic /declared-queues /profile'.split(
+  ' ',
+);
+const SWITCHOVER = 'the longest request during a switchover of an empty pair';
 
 export const commands: Bench = {
   name: 'commands',
   question: 'What does a large pair cost while it is idle, and how long do its commands and reports take?',
   setup:
-    'A pair has 10,000 queues with one message each, 100,000 durable MQTT sessions that are offline, and one queue with a million AMQP messages of 256 B. `server` is the CPU time of the active server, and `command` that of `lockstep`. The requests accept gzip, as Prometheus and browsers do.',
+    'A pair has 10,000 queues with one message each, 100,000 durable MQTT sessions that are offline, and one queue with a million AMQP messages of 256 B. `server` is the CPU time of the active server, and `command` that of `lockstep`. The requests accept gzip, as Prometheus and browsers do. `--all` adds the commands that change many messages, an exchange with ten bindings for each queue, an archive, and clients of each protocol. One after the other, each client connects and sends a message.',
   unit: 'seconds; per cent of a core; kB on the wire',
   columns: { time: 's', server: 's', command: 's', core: '%', answer: 'kB' },
   needsBuild: true,
@@ -34,97 +35,115 @@ export const commands: Bench = {
     messages: { default: '1000000', text: 'number of messages in the long queue' },
   },
   async run(session) {
-    const { pair, active } = await largePair(session);
-    const { pid } = pair.server(active);
-    /** `work` may return the bytes of an answer. */
-    const timed = async (work: () => Promise<unknown>): Promise<Sample> => {
-      const before = { at: performance.now(), server: cpuSeconds(pid), command: childrenCpuSeconds() };
-      const bytes = await work();
-      const [time, server] = [(performance.now() - before.at) / 1_000, cpuSeconds(pid) - before.server];
-      const command = childrenCpuSeconds() - before.command;
-      return {
-        figures: {
-          time,
-          server,
-          ...(command > 0 && { command }),
-          core: (100 * server) / time,
-          ...(typeof bytes === 'number' && { answer: bytes / 1_000 }),
-        },
-      };
-    };
-    const command = (name: string, words: string, ...more: string[]): Point => ({
-      name,
-      measure: () => timed(() => succeed(pair.run(`${words} --on`, active, more))),
-    });
-    const token = (await pair.run('token', active)).output.trim();
-    let exports = 0;
+    const { isAll } = session.options;
+    const large = await largePair(session, isAll ? [ARCHIVE] : []);
+    const points = await CommandPoints.of(large.pair, large.active);
+    const idle = (): Promise<void> => sleep(session.either(IDLE_MS, 100));
+    // The last checkpoint, and the collection of the garbage.
+    await idle();
+    await session.alternate([points.timed('idle', idle)]);
     await session.alternate([
-      { name: 'idle', measure: () => timed(() => sleep(session.either(IDLE_MS, 100))) },
-      command('status', 'status'),
-      command('queue list', 'queue list'),
-      command('queue find in all small queues', 'queue find', 'small.*', '--text', 'number 7.'),
-      command('queue find in the long queue', 'queue find', 'long', '--id', 'none'),
-      {
-        name: 'queue export',
-        measure: () =>
-          command('', 'queue export', 'long', '--file', join(pair.home, `${++exports}.jsonl`)).measure(),
-      },
-      ...['/metrics', '/pair'].map((path) => ({
-        name: `GET ${path}`,
-        measure: () => timed(() => wireBytes(pair, active, path, token)),
-      })),
+      points.command('status'),
+      points.command('queue list'),
+      points.command('queue pause small.7'),
+      points.command('queue find small.* --text', 'number 7.'),
+      points.command('queue find long --id none'),
+      points.command('queue find long --anywhere none'),
+      points.timed('queue export long', () => points.run('queue export long --file', newFile(large))),
+      ...['/metrics', '/pair', '/declared-queues?search=small.77'].map((path) => points.request(path)),
     ]);
+    if (isAll) {
+      await session.alternate([
+        ...PATHS.map((path) => points.request(path)),
+        ...clientPoints(session, large, points),
+        ...exchangePoints(session, large, points),
+      ]);
+      await session.alternate(await archivePoints(session, large, points));
+      await session.alternate(await changePoints(large, points));
+    }
+    await session.clear();
+    await session.alternate([{ name: SWITCHOVER, measure: () => duringSwitchover(session) }]);
   },
 };
 
-async function largePair(session: Session): ReturnType<typeof startedPair> {
-  const count = (name: string): number => session.either(session.number(name), 10);
-  const ports = new Map<string, (name: ServerName) => number>();
-  const started = await startedPair(session, ['autoQueues.countMax=100000'], async (pair) => {
-    for (const listener of ['amqp', 'stomp'] as const) ports.set(listener, await addListener(pair, listener));
-  });
-  const portOf = (listener: string): number => ports.get(listener)?.(started.active) ?? 0;
-  session.progress('filling the pair');
-  await sendToEach(portOf('stomp'), count('queues'));
-  const [mqtt, sessions] = [started.pair.ports[started.active].mqtt, count('sessions')];
-  let made = 0;
-  const makeSessions = async (): Promise<void> => {
-    while (made < sessions) await subscribed(mqtt, `device-${++made}`, `devices/${made}/in`);
+const newFile = ({ pair }: LargePair): string => join(pair.home, randomUUID());
+
+function clientPoints(session: Session, { portOf }: LargePair, points: CommandPoints): Point[] {
+  let openWire: ReturnType<typeof shapesProgram> | undefined;
+  return [
+    ...ROUND_TRIPS.map(({ protocol, listener, run }) =>
+      points.timed(`${CLIENTS} clients of ${protocol}`, async () => {
+        for (let n = 0; n < CLIENTS; n += 1) await run(portOf(listener), randomUUID());
+      }),
+    ),
+    {
+      name: `${CLIENTS} clients of OpenWire`,
+      measure: async () => {
+        openWire ??= shapesProgram(session, `tcp://127.0.0.1:${portOf('openwire')}`);
+        return { figures: { time: CLIENTS / (await openWire('connection-per-send', 1)) } };
+      },
+    },
+  ];
+}
+
+const exchangePoints = (session: Session, large: LargePair, points: CommandPoints): Point[] => [
+  points.command('exchange add', declarationsFile(session, large)),
+  points.command('exchange show sites'),
+  points.command('exchange route sites site7.order.new'),
+  points.command('exchange delete sites --yes'),
+];
+
+/** The archive stays, as it would for the later commands of its users. */
+async function archivePoints(session: Session, large: LargePair, points: CommandPoints): Promise<Point[]> {
+  const { directory, untilCurrent } = await startedArchive(session, large.pair);
+  const since = new Date().toISOString();
+  await points.run('queue create archived');
+  await points.run('queue copy long --to archived --all --yes');
+  await points.run('queue purge archived --yes');
+  await untilCurrent();
+  const onArchive = (line: string, more = (): string[] => []): Point =>
+    points.timed(line, () =>
+      succeed(lockstep(large.pair, ...line.split(' '), '--directory', directory, ...more())),
+    );
+  return [
+    onArchive('archive status'),
+    onArchive('archive trace --text none'),
+    onArchive('archive replay archived', () => ['--since', since, '--output', newFile(large)]),
+    onArchive('archive backup', () => ['--output', newFile(large)]),
+    onArchive('archive verify'),
+  ];
+}
+
+async function changePoints(large: LargePair, points: CommandPoints): Promise<Point[]> {
+  const exported = newFile(large);
+  await points.run('queue export long --file', exported);
+  for (const name of ['copied', 'moved']) await points.run(`queue create ${name}`);
+  return [
+    points.command('queue copy long --to copied --all --yes'),
+    points.command('queue move copied --to moved --all --yes'),
+    points.command('queue remove moved --selector JMSPriority=4 --yes'),
+    points.command('queue import moved', exported),
+    points.command('queue purge moved --yes'),
+    points.timed('backup', () => points.run('backup --output', newFile(large))),
+  ];
+}
+
+/** Several callers repeat a request without a pause, so that some of them meet the end of the active server's claim. */
+async function duringSwitchover(session: Session): Promise<Sample> {
+  const { pair, active, end } = await startedPair(session);
+  let [isOver, time] = [false, 0];
+  const repeat = async (name: string): Promise<void> => {
+    const client = pair.client(active);
+    for (let n = 0; !isOver; n += 1) {
+      const startedAt = performance.now();
+      const type = n % 2 === 0 ? 'create' : 'delete';
+      await client.post('/declared-queues', { type, name }, { timeoutMs: 60_000 }).catch(() => undefined);
+      time = Math.max(time, (performance.now() - startedAt) / 1_000);
+    }
   };
-  await Promise.all(Array.from({ length: CONNECTIONS }, makeSessions));
-  const shape = { producers: 4, window: 500, payload: 256, batch: null, backlog: count('messages') };
-  await withAmqpLoad(
-    portOf('amqp'),
-    shape,
-    () => 'queue://long',
-    ({ counts }, waitUntil) => waitUntil(() => counts.accepted === shape.backlog),
-  );
-  // The last checkpoint, and the first polls of the monitors.
-  await sleep(session.either(IDLE_MS, 0));
-  return started;
-}
-
-/** Creates the queues over STOMP, with a message each. */
-async function sendToEach(port: number, queues: number): Promise<void> {
-  const socket = connect(port, '127.0.0.1').setEncoding('utf8');
-  socket.write('CONNECT\naccept-version:1.2\n\n\0');
-  for (let n = 0; n < queues; n += 1)
-    socket.write(`SEND\ndestination:/queue/small.${n}\npersistent:true\n\nnumber ${n}.\0`);
-  socket.write('DISCONNECT\nreceipt:last\n\n\0');
-  let answers = '';
-  for await (const text of socket) if ((answers += String(text)).includes('receipt-id:last')) return;
-  throw new Error(`the server has refused a message: ${answers}`);
-}
-
-async function wireBytes(
-  pair: PairUnderTest,
-  name: ServerName,
-  path: string,
-  token: string,
-): Promise<number> {
-  const headers = { authorization: `Bearer ${token}`, 'accept-encoding': 'gzip' };
-  const request = get({ host: '127.0.0.1', port: pair.ports[name].admin, path, headers });
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  if (response.statusCode !== 200) throw new Error(`${path} has answered with ${response.statusCode}`);
-  return response.reduce((sum: number, { length }: Buffer) => sum + length, 0);
+  const callers = Promise.all(['a', 'b', 'c', 'd'].map(repeat));
+  await succeed(pair.run('switchover', active)).finally(() => (isOver = true));
+  await callers;
+  await end();
+  return { figures: { time } };
 }
