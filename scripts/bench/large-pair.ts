@@ -10,6 +10,8 @@ import { stompUntil } from './round-trips.ts';
 import type { Session } from './session.ts';
 
 const CONNECTIONS = 200;
+/** The first check of the store would begin after five minutes, and count towards the points that it meets. */
+const SETTINGS = ['autoQueues.countMax=100000', 'store.checkInterval=0'];
 const LISTENERS = ['amqp', 'openwire', 'stomp'] as const;
 
 type Listener = (typeof LISTENERS)[number];
@@ -20,7 +22,7 @@ const count = (session: Session, name: string): number => session.either(session
 
 export async function largePair(session: Session, sets: readonly string[]): Promise<LargePair> {
   const ports = new Map<string, (name: ServerName) => number>();
-  const started = await startedPair(session, ['autoQueues.countMax=100000', ...sets], async (pair) => {
+  const started = await startedPair(session, [...SETTINGS, ...sets], async (pair) => {
     for (const listener of LISTENERS) ports.set(listener, await addListener(pair, listener));
   });
   const { pair, active } = started;

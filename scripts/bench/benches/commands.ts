@@ -132,12 +132,11 @@ async function changePoints(large: LargePair, points: CommandPoints): Promise<Po
 async function duringSwitchover(session: Session): Promise<Sample> {
   const { pair, active, end } = await startedPair(session);
   let [isOver, time] = [false, 0];
-  const repeat = async (name: string): Promise<void> => {
+  const repeat = async (topic: string): Promise<void> => {
     const client = pair.client(active);
-    for (let n = 0; !isOver; n += 1) {
+    while (!isOver) {
       const startedAt = performance.now();
-      const type = n % 2 === 0 ? 'create' : 'delete';
-      await client.post('/declared-queues', { type, name }, { timeoutMs: 60_000 }).catch(() => undefined);
+      await client.post('/publish', { topic, text: 'x' }, { timeoutMs: 60_000 }).catch(() => undefined);
       time = Math.max(time, (performance.now() - startedAt) / 1_000);
     }
   };
