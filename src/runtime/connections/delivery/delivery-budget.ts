@@ -56,8 +56,6 @@ export class DeliveryBudget {
   readonly #bodies = new WeakMap<ArrayBufferLike, Body>();
   /** Those that may hold something. */
   readonly #accounts = new Set<Account>();
-  /** One of those. Most writes follow one to the same client. */
-  #lastAccount: Account | null = null;
   /** The oldest first, each with the body that it waits for. */
   readonly #forLarge = new Map<Waiter, Body>();
   readonly #forUnsettled = new Set<Waiter>();
@@ -168,7 +166,7 @@ export class DeliveryBudget {
   /** Call this after the account has noted the bytes. */
   add(account: Account, part: 'large' | 'small' | 'unsettled', bytes: number): void {
     this.#bytes[part] += bytes;
-    if (account !== this.#lastAccount) this.#accounts.add((this.#lastAccount = account));
+    this.#accounts.add(account);
     if (this.#timer === null) this.#schedule(RECOUNT.ms);
     this.#addedBytes += bytes;
     if (this.#addedBytes >= 16 * LARGE_BYTES && this.#addedBytes >= RECOUNT.part * this.#bytesMax())
@@ -211,7 +209,6 @@ export class DeliveryBudget {
   #recount(): void {
     const total = { small: 0, unsettled: 0 };
     this.#fastBytes = 0;
-    this.#lastAccount = null;
     for (const account of this.#accounts) {
       const { small, unsettled } = account.recount(this.#forLarge.size > 0);
       total.small += small;

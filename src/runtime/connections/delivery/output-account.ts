@@ -5,6 +5,8 @@ import { LARGE_BYTES, type Account, type Body, type DeliveryBudget, type Pace } 
 
 /** A shorter piece is never a view of a large body. */
 const VIEW_BYTES_MIN = 2048;
+/** Small writes are reported together. Otherwise, each recount would visit every device that has got an acknowledgement. */
+const REPORTED_BYTES_MIN = 1024;
 /** A client is fast if its last large body was sent within this time. */
 const FAST_MS = 1_000;
 
@@ -28,6 +30,7 @@ export class OutputAccount implements Account {
   /** The oldest first. */
   readonly #large: Written[] = [];
   #writtenBytes = 0;
+  #unreportedBytes = 0;
 
   constructor(deps: OutputAccountDeps) {
     this.#deps = deps;
@@ -49,7 +52,7 @@ export class OutputAccount implements Account {
     const { budget, clock } = this.#deps;
     const until = (this.#writtenBytes += bytes.length);
     const body = bytes.length < VIEW_BYTES_MIN ? null : budget.bodyOf(bytes);
-    if (body === null) return budget.add(this, 'small', bytes.length);
+    if (body === null) return this.#addSmall(bytes.length);
     const last = this.#large.at(-1);
     if (last?.body === body) return void Object.assign(last, { bytes: last.bytes + bytes.length, until });
     this.#large.push({ body, at: clock.now(), bytes: bytes.length, until });
@@ -70,5 +73,12 @@ export class OutputAccount implements Account {
     if (isContended && this.#large.length > 0) this.onContended();
     const large = this.#large.reduce((sum, { bytes, until }) => sum + Math.min(bytes, until - sentBytes), 0);
     return { small: Math.max(0, backlog() - large), unsettled: 0 };
+  }
+
+  #addSmall(bytes: number): void {
+    this.#unreportedBytes += bytes;
+    if (this.#unreportedBytes < REPORTED_BYTES_MIN) return;
+    this.#deps.budget.add(this, 'small', this.#unreportedBytes);
+    this.#unreportedBytes = 0;
   }
 }
