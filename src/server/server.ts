@@ -287,7 +287,9 @@ class ServerProcess {
     const wasBusy = (): boolean => {
       const before = seenSeq;
       seenSeq = opened.replication.replica.appliedSeq;
-      return seenSeq !== before || pair.state === 'PASSIVE_SYNC';
+      // The entries also stop when a takeover begins.
+      const mayTakeOver = pair.state === 'PASSIVE' && pair.peerState !== 'ACTIVE';
+      return seenSeq !== before || pair.state === 'PASSIVE_SYNC' || mayTakeOver;
     };
     const protocols = listeners.map(({ protocol }) => protocol);
     const warmedUp = warmUpServer({ profile, protocols, role, wasBusy, clock, random, log });

@@ -22,7 +22,7 @@ export type WarmUpDeps = Readonly<{
   protocols: readonly ProtocolName[];
   /** The warm-up ends as soon as this server is active or stops, because it must not delay either. */
   role: () => 'standby' | 'active' | 'stopping';
-  /** Returns true if this server has received entries since the last call, or is being synchronised. */
+  /** Returns true if this server has received entries since the last call, is being synchronised, or is about to take over. */
   wasBusy: () => boolean;
   budget?: typeof BUDGET;
   clock: Clock;
