@@ -343,7 +343,7 @@ function sendEncodedJson(response: ServerResponse, status: number, plain: Uint8A
 }
 
 export const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
-  /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/.test(String(headers['accept-encoding']));
+  /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/i.test(String(headers['accept-encoding']));
 
 export const createAdminError = (code: AdminErrorCode, text: string): AdminError =>
   new AdminError(code, text);

@@ -315,6 +315,7 @@ test('long answers are compressed for a client that accepts it', async () => {
   expect(bytes.length).toBeLessThan(text.length / 10);
   const plain = await get('gzip;q=0, identity');
   expect([plain.encoding, plain.bytes.length]).toEqual([undefined, text.length]);
+  expect([(await get('GZIP')).encoding, (await get('gzip;Q=0')).encoding]).toEqual(['gzip', undefined]);
 });
 
 test('pipelined requests are answered one at a time and in order, and a connection with too many is closed', async () => {
