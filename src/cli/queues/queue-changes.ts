@@ -1,6 +1,6 @@
 /** Adds the commands that change queues: `create`, `set`, `pause`, `resume`, `purge` and `delete`. */
 import type { Command } from 'commander';
-import { deadLetterQueueOf, sourceQueueOf, shellQuote } from '../../base/index.ts';
+import { deadLetterQueueOf, sourceQueueOf, shellQuote, matchesPattern } from '../../base/index.ts';
 import {
   countText,
   countWithNoun,
@@ -17,6 +17,7 @@ import {
   confirm,
   confirmDrops,
   fetchQueue,
+  fetchQueues,
   rowIn,
   sendCommand,
   YES,
@@ -67,7 +68,8 @@ const settingsIn = (flags: SettingsFlags) => ({
 async function define(type: 'create' | 'set', name: string, flags: SettingsFlags): Promise<void> {
   if (type === 'set' && rowIn(await fetchQueue(flags, name), name) === null) return;
   const [settings, { reset, deadLetterQueue }] = [settingsIn(flags), flags];
-  const [target] = deadLetterQueue === undefined ? [] : (await fetchQueue(flags, deadLetterQueue)).queues;
+  const warnings =
+    deadLetterQueue === undefined ? [] : await deadLetterWarnings(name, deadLetterQueue, flags);
   await confirmDrops(flags, { type, name, settings, reset });
   const report = await sendCommand(flags, { type, name, settings, reset });
   if (report === null) return;
@@ -77,11 +79,22 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
       ? `changed ${quoteClientId(name)}`
       : `created ${quoteClientId(name)}${kept}; clients use the topic ${shellQuote(`$queue/${stripUnprintable(name)}`)}`,
   );
-  printWarnings(report.warnings);
-  if (target !== undefined && target.messages > 0 && target.deadLetterQueue !== target.name)
-    printWarnings([
-      `${quoteClientId(target.name)} is now a dead-letter queue, so its ${countWithNoun(target.messages, 'message counts', 'messages count')} as dead. To undo that, use --reset deadLetterQueue`,
-    ]);
+  printWarnings([...(report.warnings ?? []), ...warnings]);
+}
+
+/** Warns if the setting will turn queues with messages into dead-letter queues. `value` may be a pattern. */
+async function deadLetterWarnings(name: string, value: string, flags: QueueFlags): Promise<string[]> {
+  const { queues } = await fetchQueues(flags, null, { search: value });
+  const [first, ...others] = queues.filter(
+    (row) => matchesPattern(row.name, value) && row.messages > 0 && row.deadLetterQueue !== row.name,
+  );
+  if (first === undefined) return [];
+  const messages = countWithNoun(first.messages, 'message counts', 'messages count');
+  const more =
+    others.length === 0 ? '' : ` The same goes for ${countWithNoun(others.length, 'other queue')}.`;
+  return [
+    `${quoteClientId(first.name)} is now a dead-letter queue, so its ${messages} as dead.${more} To undo that, run lockstep queue set ${shellQuote(stripUnprintable(name))} --reset deadLetterQueue`,
+  ];
 }
 
 function printWarnings(warnings: readonly string[] = []): void {

@@ -24,7 +24,7 @@ export const confirm = ({ yes = false }: QueueFlags, question: string, what: str
 export const fetchQueues = async (
   flags: QueueFlags,
   name: string | null = null,
-  more: Readonly<{ only?: 'yes'; shared?: 'yes' }> = {},
+  more: Readonly<{ only?: 'yes'; shared?: 'yes'; search?: string }> = {},
 ): Promise<QueuesPage> =>
   readFromActive(await serversOf(flags.on, flags), (client) =>
     client.get('/declared-queues', { name, ...more }, { timeoutMs: LIST_MS_MAX }),
