@@ -15,7 +15,10 @@ afterEach(() => void vi.restoreAllMocks());
 
 const page = {
   isServing: false,
-  queues: [{ name: 'e', origin: 'operator', messages: 0, deadLetters: 0, oldestAt: null, readers: 0 }],
+  queues: [
+    { name: 'e', origin: 'operator', messages: 0, deadLetters: 0, oldestAt: null, readers: 0 },
+    ...['F.1', 'F.2', 'f.3'].map((name) => ({ name, messages: 2 })),
+  ],
 };
 
 /** Returns the output of `lockstep queue`, if the server gives this answer. */
@@ -23,7 +26,8 @@ async function queue(answer: object, ...args: readonly string[]): Promise<string
   const lines: string[] = [];
   for (const method of ['log', 'error'] as const)
     vi.spyOn(console, method).mockImplementation((line: string) => void lines.push(line));
-  vi.spyOn(requests, 'fetchQueues').mockResolvedValue(page as never);
+  for (const fetch of ['fetchQueue', 'fetchQueues'] as const)
+    vi.spyOn(requests, fetch).mockResolvedValue(page as never);
   vi.spyOn(requests, 'sendCommand').mockResolvedValue(answer as never);
   vi.spyOn(servers, 'serversOf').mockResolvedValue({} as never);
   const program = new Command().exitOverride();
@@ -41,6 +45,28 @@ test('`queue delete` says that later messages are deleted too, and how many it h
 test('`queue create` advises repeating --from', async () => {
   const answer = { messages: 0, warnings: [filterWarning('a/x,b/y')] };
   expect(await queue(answer, 'create', 'f', '--from', 'a/x,b/y')).toMatch(/part of it\. For several, repeat/);
+});
+
+test('`queue create` warns if a pattern turns queues with messages into dead-letter queues', async () => {
+  expect(await queue({ messages: 0 }, 'create', 'c', '--dead-letter-queue', 'F.*')).toMatch(
+    /F\.1 is now a dead-letter queue.* 1 other queue\. To undo that, run lockstep queue set c --reset/,
+  );
+});
+
+test('a copy that a takeover interrupts has stopped only if messages are left', async () => {
+  const copy = (messages: number): Promise<string> => {
+    vi.spyOn(tasks, 'runTask')
+      .mockResolvedValueOnce({ messages: 5, next: 5 } as never)
+      .mockResolvedValueOnce({
+        messages,
+        next: messages,
+        stopped: { code: 'LS_CLI_TAKEOVER', why: '' },
+      } as never);
+    return queue({}, 'copy', 'F.1', '--all', '--to', 'e', '--yes');
+  };
+  expect(await copy(5)).not.toContain('stopped');
+  expect(await copy(4)).toContain('run the command again with --from 4');
+  process.exitCode = undefined;
 });
 
 test('a confirmation ignores case and spaces, and names the flag only without a terminal', async () => {

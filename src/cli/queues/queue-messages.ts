@@ -97,6 +97,8 @@ export async function changeMessages(
     console.log(`${chosenText(gone, flags)} had left the queue in the meantime`);
   reportMissing(last, name, flags);
   await reportHolders(last, choice.name, flags);
+  // The takeover came after the last message. A script that tried again would take too many.
+  if (last.stopped?.code === 'LS_CLI_TAKEOVER' && last.messages >= counted.messages) return;
   const rest = [
     ...(type === 'copy' ? [` --from ${last.next}`] : []),
     // A lower count would take too many if the server has done more than it has reported.
