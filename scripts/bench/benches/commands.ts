@@ -17,7 +17,7 @@ const CLIENTS = 100;
 const PATHS = '/status /problems /events /history /clients /user-traffic /declared-queues /profile'.split(
   ' ',
 );
-const SWITCHOVER = 'the longest request during a switchover of an empty pair';
+const SWITCHOVER = 'the longest purge during a switchover of an empty pair';
 
 export const commands: Bench = {
   name: 'commands',
@@ -40,7 +40,7 @@ export const commands: Bench = {
     const points = await CommandPoints.of(large.pair, large.active);
     const idle = (): Promise<void> => sleep(session.either(IDLE_MS, 100));
     // The last checkpoint, and the collection of the garbage.
-    await idle();
+    if (session.isWanted('idle')) await idle();
     await session.alternate([points.timed('idle', idle)]);
     await session.alternate([
       points.command('status'),
@@ -128,21 +128,21 @@ async function changePoints(large: LargePair, points: CommandPoints): Promise<Po
   ];
 }
 
-/** Several callers repeat a request without a pause, so that some of them meet the end of the active server's claim. */
+/** Several callers repeat a purge without a pause, so that some of them meet the end of the active server's claim. */
 async function duringSwitchover(session: Session): Promise<Sample> {
   const { pair, active, end } = await startedPair(session);
+  const client = pair.client(active);
   let [isOver, time] = [false, 0];
-  const repeat = async (topic: string): Promise<void> => {
-    const client = pair.client(active);
+  const repeat = async (name: string): Promise<void> => {
+    await client.post('/declared-queues', { type: 'create', name });
     while (!isOver) {
       const startedAt = performance.now();
-      await client.post('/publish', { topic, text: 'x' }, { timeoutMs: 60_000 }).catch(() => undefined);
+      await client.post('/declared-queues', { type: 'purge', name }, { timeoutMs: 60_000 });
       time = Math.max(time, (performance.now() - startedAt) / 1_000);
     }
   };
-  const callers = Promise.all(['a', 'b', 'c', 'd'].map(repeat));
-  await succeed(pair.run('switchover', active)).finally(() => (isOver = true));
-  await callers;
+  const switchover = succeed(pair.run('switchover', active)).finally(() => (isOver = true));
+  await Promise.all([switchover, ...['a', 'b', 'c', 'd'].map(repeat)]);
   await end();
   return { figures: { time } };
 }
