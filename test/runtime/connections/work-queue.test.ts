@@ -1,7 +1,8 @@
 /**
  * Long work is split into turns, so that others can work in between. Source: src/runtime/connections/work-queue.ts.
  */
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { MqttSession } from '../../../src/core/mqtt/index.ts';
 import { WorkQueue } from '../../../src/runtime/connections/work-queue.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import {
@@ -12,10 +13,19 @@ import {
   subscribePacket,
 } from '../../support/memory/connection-harness.ts';
 
-/** Each reading of the clock takes a tenth of a millisecond, as if work had been done before it. */
+/** Each packet takes a tenth of a millisecond. So does each reading of the clock, as if work had been done before it. */
 function busy(clock: SimClock): void {
   let ms = 0;
   vi.spyOn(clock, 'now').mockImplementation(() => (ms += 0.1));
+  const { step } = MqttSession.prototype;
+  const spy = vi.spyOn(MqttSession.prototype, 'step').mockImplementation(function (
+    this: MqttSession,
+    ...args
+  ) {
+    ms += 0.1;
+    return step.apply(this, args);
+  });
+  onTestFinished(() => spy.mockRestore());
 }
 
 const pingreqs = (count: number): Buffer => Buffer.alloc(count * 2, Buffer.from([0xc0, 0]));
