@@ -29,7 +29,8 @@ const mqtt: RoundTrip = async (port, name) => {
 const amqp: RoundTrip = async (port, name) => {
   const connection = rhea.create_container().connect({ host, port, reconnect: false });
   connection.open_receiver(name);
-  connection.open_sender(name).once('sendable', ({ sender }) => sender.send({ durable: true, body: 'x' }));
+  const sender = connection.open_sender(name);
+  sender.once('sendable', () => sender.send({ durable: true, body: 'x' }));
   await once(connection, 'message');
   connection.close();
   await once(connection, 'connection_close');

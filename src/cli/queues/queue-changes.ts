@@ -69,7 +69,7 @@ async function define(type: 'create' | 'set', name: string, flags: SettingsFlags
   if (type === 'set' && rowIn(await fetchQueue(flags, name), name) === null) return;
   const [settings, { reset, deadLetterQueue }] = [settingsIn(flags), flags];
   const warnings =
-    deadLetterQueue === undefined ? [] : await deadLetterWarnings(name, deadLetterQueue, flags);
+    typeof deadLetterQueue === 'string' ? await deadLetterWarnings(name, deadLetterQueue, flags) : [];
   await confirmDrops(flags, { type, name, settings, reset });
   const report = await sendCommand(flags, { type, name, settings, reset });
   if (report === null) return;
