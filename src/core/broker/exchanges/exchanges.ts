@@ -51,8 +51,14 @@ export function predefinedExchange(name: string): Exchange | null {
 export const predefinedNames = (prefix: string): string[] =>
   Array.from(PREDEFINED.keys(), (name) => prefix + name);
 
-const idOf = ({ source, target, key, arguments: all }: Binding): string =>
-  JSON.stringify([source, target.kind, target.name, key, all]);
+/** Tells the bindings of one source apart. */
+const idOf = ({ target, key, arguments: all }: Binding): string =>
+  JSON.stringify([target.kind, target.name, key, all]);
+
+/** `ofTarget`: all bindings of its target. */
+type StoredBinding = Readonly<{ binding: Binding; opId: OpId; bytes: number; ofTarget: Set<Binding> }>;
+/** The bindings from one exchange. `stored`: by `idOf`. */
+type Source = Readonly<{ index: BindingIndex; stored: Map<string, StoredBinding> }>;
 
 const targetId = ({ kind, name }: BindingTarget): string => `${kind} ${name}`;
 
@@ -66,11 +72,10 @@ export class Exchanges {
   readonly #checkpoints: CheckpointTracker;
   readonly #hasQueue: (name: string) => boolean;
   readonly #exchanges = new Map<string, Readonly<{ exchange: Exchange; opId: OpId }>>();
-  /** By `idOf`. */
-  readonly #bindings = new Map<string, Readonly<{ binding: Binding; opId: OpId }>>();
   /** Neither has an empty entry. */
-  readonly #bySource = new Map<string, BindingIndex>();
+  readonly #bySource = new Map<string, Source>();
   readonly #byTarget = new Map<string, Set<Binding>>();
+  #bindingCount = 0;
 
   /** `hasQueue`: returns true if clients read a queue of this name. */
   constructor(checkpoints: CheckpointTracker, hasQueue: (name: string) => boolean) {
@@ -84,7 +89,7 @@ export class Exchanges {
   }
 
   get bindingCount(): number {
-    return this.#bindings.size;
+    return this.#bindingCount;
   }
 
   get(name: string): Exchange | null {
@@ -101,16 +106,16 @@ export class Exchanges {
   }
 
   has(binding: Binding): boolean {
-    return this.#bindings.has(idOf(binding));
+    return this.#bySource.get(binding.source)?.stored.has(idOf(binding)) === true;
   }
 
   /** Undefined if the exchange is the source of no binding. */
   indexOf(source: string): BindingIndex | undefined {
-    return this.#bySource.get(source);
+    return this.#bySource.get(source)?.index;
   }
 
   bindingsFrom(source: string): ReadonlySet<Binding> {
-    return this.#bySource.get(source)?.all ?? NO_BINDINGS;
+    return this.indexOf(source)?.all ?? NO_BINDINGS;
   }
 
   bindingsTo(target: BindingTarget): ReadonlySet<Binding> {
@@ -161,8 +166,9 @@ export class Exchanges {
   *entries(): Iterable<Readonly<{ key: Buffer; value: Buffer }>> {
     for (const { exchange, opId } of this.#exchanges.values())
       yield { key: stateKey('exchange', opId), value: encoded(encodeExchange, exchange) };
-    for (const { binding, opId } of this.#bindings.values())
-      yield { key: stateKey('binding', opId), value: encoded(encodeBinding, binding) };
+    for (const { stored } of this.#bySource.values())
+      for (const { binding, opId } of stored.values())
+        yield { key: stateKey('binding', opId), value: encoded(encodeBinding, binding) };
   }
 
   #addExchange(exchange: Exchange, opId: OpId): void {
@@ -171,48 +177,53 @@ export class Exchanges {
   }
 
   #addBinding(binding: Binding, opId: OpId): void {
-    const { source, target } = binding;
-    const index =
-      this.#bySource.get(source) ??
-      new BindingIndex(required(this.get(source), 'the source of a binding').type);
-    index.add(binding);
-    this.#bySource.set(source, index);
-    this.#byTarget.set(
-      targetId(target),
-      (this.#byTarget.get(targetId(target)) ?? new Set<Binding>()).add(binding),
-    );
-    this.#bindings.set(idOf(binding), { binding, opId });
-    this.#checkpoints.stateBytes.resize('queues', bindingBytes(binding));
+    const source = this.#bySource.getOrInsertComputed(binding.source, (name) => ({
+      index: new BindingIndex(required(this.get(name), 'the source of a binding').type),
+      stored: new Map(),
+    }));
+    const ofTarget = this.#byTarget
+      .getOrInsertComputed(targetId(binding.target), () => new Set())
+      .add(binding);
+    const bytes = bindingBytes(binding);
+    source.index.add(binding);
+    source.stored.set(idOf(binding), { binding, opId, bytes, ofTarget });
+    this.#bindingCount += 1;
+    this.#checkpoints.stateBytes.resize('queues', bytes);
   }
 
-  /** Returns its bindings, which the caller must remove. */
+  /** Returns the bindings to it, which the caller must remove. Its index goes as a whole, which is much quicker. */
   #removeExchange(name: string): Binding[] {
     const { exchange, opId } = required(this.#exchanges.get(name), 'the exchange that ends');
     this.#exchanges.delete(name);
     this.#checkpoints.change(stateKey('exchange', opId), null, true);
     this.#checkpoints.stateBytes.resize('queues', -exchangeBytes(exchange));
-    return [...this.bindingsFrom(name), ...this.bindingsTo({ kind: 'exchange', name })];
+    for (const stored of this.#bySource.get(name)?.stored.values() ?? []) this.#forget(stored);
+    this.#bySource.delete(name);
+    return [...this.bindingsTo({ kind: 'exchange', name })];
   }
 
-  /** An auto-delete exchange that ends adds its own bindings to the list. */
+  /** An auto-delete exchange that ends adds the bindings to it to the list. */
   #unbind(bindings: Binding[]): void {
     for (const given of bindings) {
-      const id = idOf(given);
-      const found = this.#bindings.get(id);
-      if (found === undefined) continue;
-      const { binding, opId } = found;
-      const { source, target } = binding;
-      this.#bindings.delete(id);
-      this.#checkpoints.change(stateKey('binding', opId), null, true);
-      this.#checkpoints.stateBytes.resize('queues', -bindingBytes(binding));
-      const toTarget = this.#byTarget.get(targetId(target));
-      if (toTarget?.delete(binding) === true && toTarget.size === 0) this.#byTarget.delete(targetId(target));
-      const index = required(this.#bySource.get(source), 'the bindings of a source');
-      index.delete(binding);
-      if (index.all.size > 0) continue;
-      this.#bySource.delete(source);
-      if (this.#exchanges.get(source)?.exchange.isAutoDelete === true)
-        for (const further of this.#removeExchange(source)) bindings.push(further);
+      const [source, id] = [this.#bySource.get(given.source), idOf(given)];
+      const found = source?.stored.get(id);
+      if (source === undefined || found === undefined) continue;
+      source.stored.delete(id);
+      source.index.delete(found.binding);
+      this.#forget(found);
+      if (source.stored.size > 0) continue;
+      this.#bySource.delete(given.source);
+      if (this.#exchanges.get(given.source)?.exchange.isAutoDelete === true)
+        for (const further of this.#removeExchange(given.source)) bindings.push(further);
     }
+  }
+
+  /** Removes a binding from everything but its source. */
+  #forget({ binding, opId, bytes, ofTarget }: StoredBinding): void {
+    ofTarget.delete(binding);
+    if (ofTarget.size === 0) this.#byTarget.delete(targetId(binding.target));
+    this.#bindingCount -= 1;
+    this.#checkpoints.change(stateKey('binding', opId), null, true);
+    this.#checkpoints.stateBytes.resize('queues', -bytes);
   }
 }
