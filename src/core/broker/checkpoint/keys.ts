@@ -189,8 +189,10 @@ export function failuresFrom(value: Buffer): MessageFailures {
   return { count, annotations, dueAt: numberInField(dueAt) };
 }
 
-export function messageValue(message: Message): Buffer {
-  const writer = new ByteWriter(40 + message.address.length + message.bytes);
+export function messageValue(
+  message: Message,
+  writer = new ByteWriter(40 + message.address.length + message.bytes),
+): Buffer {
   encodeContent(writer, message);
   return writer.take();
 }
