@@ -5,7 +5,9 @@ import type { ServerName } from '../../src/base/index.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 import { succeed } from './archive-process.ts';
 import { childrenCpuSeconds, cpuSeconds } from './processes.ts';
-import type { Point } from './session.ts';
+import { sleep, type Point } from './session.ts';
+
+const PROBE_MS = 20;
 
 export class CommandPoints {
   readonly #pair: PairUnderTest;
@@ -41,6 +43,29 @@ export class CommandPoints {
       };
     };
     return { name, measure };
+  }
+
+  /** Adds the longest time that a small request takes meanwhile. The active server's clients wait as long. */
+  withWait({ name, measure }: Point): Point {
+    const client = this.#pair.client(this.#active);
+    return {
+      name,
+      measure: async (...given) => {
+        const probing = { isOver: false, wait: 0 };
+        const probe = async (): Promise<void> => {
+          for (; !probing.isOver; await sleep(PROBE_MS)) {
+            const startedAt = performance.now();
+            await client.get('/user-traffic');
+            probing.wait = Math.max(probing.wait, performance.now() - startedAt);
+          }
+        };
+        const [{ figures }] = await Promise.all([
+          measure(...given).finally(() => (probing.isOver = true)),
+          probe(),
+        ]);
+        return { figures: { ...figures, wait: probing.wait } };
+      },
+    };
   }
 
   /** The words of `line` are separated by spaces. `more` is no part of the point's name. */

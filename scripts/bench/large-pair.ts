@@ -16,7 +16,11 @@ const LISTENERS = ['amqp', 'openwire', 'stomp'] as const;
 
 type Listener = (typeof LISTENERS)[number];
 export type LargePair = Awaited<ReturnType<typeof startedPair>> &
-  Readonly<{ portOf: (listener: Listener | 'mqtt') => number }>;
+  Readonly<{
+    portOf: (listener: Listener | 'mqtt') => number;
+    /** Sends as many messages as the long queue has. */
+    send: (queue: string) => Promise<unknown>;
+  }>;
 
 const count = (session: Session, name: string): number => session.either(session.number(name), 10);
 
@@ -40,13 +44,15 @@ export async function largePair(session: Session, sets: readonly string[]): Prom
   };
   await Promise.all(Array.from({ length: CONNECTIONS }, makeSessions));
   const shape = { producers: 4, window: 500, payload: 256, batch: null, backlog: count(session, 'messages') };
-  await withAmqpLoad(
-    portOf('amqp'),
-    shape,
-    () => 'queue://long',
-    ({ counts }, waitUntil) => waitUntil(() => counts.accepted === shape.backlog),
-  );
-  return { ...started, portOf };
+  const send: LargePair['send'] = (queue) =>
+    withAmqpLoad(
+      portOf('amqp'),
+      shape,
+      () => `queue://${queue}`,
+      ({ counts }, waitUntil) => waitUntil(() => counts.accepted === shape.backlog),
+    );
+  await send('long');
+  return { ...started, portOf, send };
 }
 
 /** Writes a file for `lockstep exchange add`: the exchange `sites`, with ten bindings for each small queue. */

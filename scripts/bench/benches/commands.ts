@@ -18,14 +18,17 @@ const PATHS = '/status /problems /events /history /clients /user-traffic /declar
   ' ',
 );
 const SWITCHOVER = 'the longest purge during a switchover of an empty pair';
+const SWITCHOVER_CODES = ['LS_ACCESS_ELSEWHERE', 'LS_ACCESS_UNCONFIRMED'];
+const PURGE = { type: 'purge', name: 'purged' } as const;
+const CALLERS = 4;
 
 export const commands: Bench = {
   name: 'commands',
   question: 'What does a large pair cost while it is idle, and how long do its commands and reports take?',
   setup:
-    'A pair has 10,000 queues with one message each, 100,000 durable MQTT sessions that are offline, and one queue with a million AMQP messages of 256 B. `server` is the CPU time of the active server, and `command` that of `lockstep`. The requests accept gzip, as Prometheus and browsers do. `--all` adds the commands that change many messages, an exchange with ten bindings for each queue, an archive, and clients of each protocol. One after the other, each client connects and sends a message.',
+    'A pair has 10,000 queues with one message each, 100,000 durable MQTT sessions that are offline, and one queue with a million AMQP messages of 256 B. `server` is the CPU time of the active server, and `command` that of `lockstep`. `wait` is the longest time for a small request meanwhile. The requests accept gzip, as Prometheus and browsers do. `--all` adds the commands that change many messages, an exchange with ten bindings for each queue, an archive, and clients of each protocol. One after the other, each client connects and sends a message.',
   unit: 'seconds; per cent of a core; kB on the wire',
-  columns: { time: 's', server: 's', command: 's', core: '%', answer: 'kB' },
+  columns: { time: 's', server: 's', command: 's', core: '%', answer: 'kB', wait: 'ms' },
   needsBuild: true,
   takesOthers: false,
   runs: 3,
@@ -90,7 +93,7 @@ const exchangePoints = (session: Session, large: LargePair, points: CommandPoint
   points.command('exchange add', declarationsFile(session, large)),
   points.command('exchange show sites'),
   points.command('exchange route sites site7.order.new'),
-  points.command('exchange delete sites --yes'),
+  points.withWait(points.command('exchange delete sites --yes')),
 ];
 
 /** The archive stays, as it would for the later commands of its users. */
@@ -124,6 +127,8 @@ async function changePoints(large: LargePair, points: CommandPoints): Promise<Po
     points.command('queue remove moved --selector JMSPriority=4 --yes'),
     points.command('queue import moved', exported),
     points.command('queue purge moved --yes'),
+    points.timed('as many messages from AMQP producers', () => large.send('moved')),
+    points.timed('queue purge of those', () => points.run('queue purge moved --yes')),
     points.timed('backup', () => points.run('backup --output', newFile(large))),
   ];
 }
@@ -132,17 +137,18 @@ async function changePoints(large: LargePair, points: CommandPoints): Promise<Po
 async function duringSwitchover(session: Session): Promise<Sample> {
   const { pair, active, end } = await startedPair(session);
   const client = pair.client(active);
+  await succeed(pair.run('queue create purged --yes --on', active));
   let [isOver, time] = [false, 0];
-  const repeat = async (name: string): Promise<void> => {
-    await client.post('/declared-queues', { type: 'create', name });
+  const repeat = async (): Promise<void> => {
     while (!isOver) {
       const startedAt = performance.now();
-      await client.post('/declared-queues', { type: 'purge', name }, { timeoutMs: 60_000 });
+      const result = await client.post('/declared-queues', PURGE, { timeoutMs: 200_000 });
       time = Math.max(time, (performance.now() - startedAt) / 1_000);
+      if (result.kind !== 'done' && !SWITCHOVER_CODES.includes(result.code)) throw new Error(result.why);
     }
   };
   const switchover = succeed(pair.run('switchover', active)).finally(() => (isOver = true));
-  await Promise.all([switchover, ...['a', 'b', 'c', 'd'].map(repeat)]);
+  await Promise.all([switchover, ...Array.from({ length: CALLERS }, repeat)]);
   await end();
   return { figures: { time } };
 }
