@@ -50,9 +50,6 @@ export function hopsAfter(
 export function withStoredHops(content: MessageContent, hops: string | null): MessageContent {
   const message = sectionsOf(content);
   if (message === undefined) return content;
-  // Decoding the annotations takes much longer than this search.
-  const mayHave = message.bytes.subarray(0, message.bareStart).includes(HOPS_ANNOTATION);
-  if (!mayHave && hops === storedHops(content)) return content;
   return {
     ...content,
     payload: withoutAnnotation(message, HOPS_ANNOTATION),

@@ -35,7 +35,7 @@ export function withPublicationFrom(properties: Uint8Array, json: JsonObject): U
   if (!Array.isArray(deaths) || deaths.length > LIMITS.deathsPerMessage)
     return expected('deaths', `a list of up to ${LIMITS.deathsPerMessage} objects`);
   const history = deaths.map(deathFrom);
-  if (history.length > 0 && Buffer.byteLength(withEscapes(JSON.stringify(history))) > DEATHS_LENGTH_MAX)
+  if (Buffer.byteLength(withEscapes(JSON.stringify(history))) > DEATHS_LENGTH_MAX)
     return expected('deaths', 'a shorter list');
   const isRouted = (json['exchange'] ?? json['routingKey']) !== undefined;
   const routed = isRouted ? withPublication(properties, publicationFrom(json, '')) : properties;

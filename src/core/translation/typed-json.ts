@@ -25,13 +25,17 @@ export function expected(where: string, what: string): never {
 }
 
 const NESTING_MAX = 32;
-const signed = (bits: bigint) => [-(2n ** (bits - 1n)), 2n ** (bits - 1n) - 1n] as const;
-const unsigned = (bits: bigint) => [0n, 2n ** bits - 1n] as const;
-/** The lowest and the highest value. */
-const RANGES = {
-  ...{ byte: signed(8n), short: signed(16n), int: signed(32n), long: signed(64n), timestamp: signed(64n) },
-  ...{ ubyte: unsigned(8n), ushort: unsigned(16n), uint: unsigned(32n), ulong: unsigned(64n) },
-};
+const BITS = {
+  byte: 8,
+  short: 16,
+  int: 32,
+  long: 64,
+  ubyte: 8,
+  ushort: 16,
+  uint: 32,
+  ulong: 64,
+  timestamp: 64,
+} as const;
 
 export const isObject = (json: unknown): json is JsonObject =>
   typeof json === 'object' && json !== null && !Array.isArray(json);
@@ -221,13 +225,14 @@ export function valueOfType(type: string, json: unknown, where: string, depth = 
   }
 }
 
-function integerFrom(type: keyof typeof RANGES, json: unknown, where: string): bigint {
-  const [min, max] = RANGES[type];
-  const isNumber = typeof json === 'number' && Number.isInteger(json);
-  if (isNumber && !Number.isSafeInteger(json))
+function integerFrom(type: keyof typeof BITS, json: unknown, where: string): bigint {
+  const size = 2n ** BigInt(BITS[type]);
+  const min = type.startsWith('u') ? 0n : -size / 2n;
+  if (Number.isInteger(json) && !Number.isSafeInteger(json))
     return expected(where, 'in quotation marks, because a number of this size loses digits');
-  const value = isNumber || (typeof json === 'string' && /^-?\d{1,20}$/.test(json)) ? BigInt(json) : null;
-  return value !== null && value >= min && value <= max
+  const isWhole = (typeof json === 'number' || typeof json === 'string') && /^-?\d{1,20}$/.test(String(json));
+  const value = isWhole ? BigInt(json) : null;
+  return value !== null && value >= min && value < min + size
     ? value
-    : expected(where, `a whole number from ${min} to ${max}`);
+    : expected(where, `a whole number from ${min} to ${min + size - 1n}`);
 }

@@ -1,5 +1,5 @@
 /** Gives each task on the messages of a queue the same form: steps of about `STEP_MS`, and its progress for the API. */
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { mayUse, type ApiRefusal, type Permissions } from '../../admin/index.ts';
 import { bytesText } from '../../base/index.ts';
 import type { MessageContent } from '../../core/broker/index.ts';
@@ -137,7 +137,7 @@ export function importTask(
     // Enough for base64, and for the escapes in a smaller message or in MQTT properties.
     lineBytesMax: Math.max(1.5 * amqp.messageSizeMax, 6 * mqtt.packetSizeMax) + 4 * MIB,
     packetBytesMax: mqtt.packetSizeMax,
-    digest: (text) => hash('sha256', text, 'base64url'),
+    digest: (text) => createHash('sha256').update(text).digest('base64url'),
     checkProtocol: (content) => checkProtocol(server, content),
   });
   let next = 0;

@@ -53,7 +53,7 @@ export class FileLines {
   }
 
   #take(): string {
-    const line = (this.#parts.length === 1 && this.#parts[0]) || Buffer.concat(this.#parts);
+    const line = Buffer.concat(this.#parts);
     [this.#parts, this.#bytes] = [[], 0];
     if (!isUtf8(line))
       throw new LineError('it is not UTF-8 text. Save the file as UTF-8, or unpack it if it is compressed');
