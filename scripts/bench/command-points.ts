@@ -7,7 +7,7 @@ import { succeed } from './archive-process.ts';
 import { childrenCpuSeconds, cpuSeconds } from './processes.ts';
 import { sleep, type Point } from './session.ts';
 
-const PROBE_MS = 20;
+const [PROBE_MS, PROBE_MS_MAX] = [20, 60_000] as const;
 
 export class CommandPoints {
   readonly #pair: PairUnderTest;
@@ -55,7 +55,7 @@ export class CommandPoints {
         const probe = async (): Promise<void> => {
           for (; !probing.isOver; await sleep(PROBE_MS)) {
             const startedAt = performance.now();
-            await client.get('/user-traffic');
+            await client.get('/user-traffic', {}, { timeoutMs: PROBE_MS_MAX });
             probing.wait = Math.max(probing.wait, performance.now() - startedAt);
           }
         };

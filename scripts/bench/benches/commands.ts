@@ -20,7 +20,7 @@ const PATHS = '/status /problems /events /history /clients /user-traffic /declar
 const SWITCHOVER = 'the longest purge during a switchover of an empty pair';
 const SWITCHOVER_CODES = ['LS_ACCESS_ELSEWHERE', 'LS_ACCESS_UNCONFIRMED'];
 const PURGE = { type: 'purge', name: 'purged' } as const;
-const CALLERS = 4;
+const CALLERS = 16;
 
 export const commands: Bench = {
   name: 'commands',
