@@ -67,117 +67,124 @@ const refusal = (code: number, text: string) => ({ code, output: expect.stringCo
 const statusWith = async (port: number, token: string): Promise<number> =>
   (await fetch(`http://127.0.0.1:${port}/status`, { headers: { authorization: `Bearer ${token}` } })).status;
 
-test.each(['offered', 'required'])(
-  'with backchannel.tls %s, the secret changes twice under load, and the old ones open nothing',
-  async (tls) => {
-    const { pair, machines, site } = await witnessedSite(`backchannel.tls=${tls}`);
-    const { active, passive, traffic, witness } = site;
-    let disconnects = 0;
-    for (const { client } of [traffic.subscriber, ...traffic.publishers])
-      client.on('close', () => (disconnects += 1));
-    const expectSameStates = site.watchStates();
-    const { web, admin } = pair.ports[active];
-    const signIn = async (): Promise<string> => {
-      const { output } = await machines.run('web --on', active);
-      const body = JSON.stringify({ link: /#in=([\w-]+)/.exec(output)?.[1] });
-      return (await (await fetch(`http://127.0.0.1:${web}/sign-in`, { method: 'POST', body })).json()).pass;
-    };
-    const session = await signIn();
-    expect(await statusWith(web, session)).toBe(200);
-    const headers = { authorization: `Bearer ${readOnlyToken(SECRET)}` };
-    const stream = await new Promise<{ statusCode?: number; destroyed: boolean }>((settle) =>
-      get({ host: '127.0.0.1', port: admin, path: '/watch', headers }, (one) =>
-        settle(one.on('error', () => {}).resume()),
-      ),
-    );
-    expect(stream).toMatchObject({ statusCode: 200, destroyed: false });
+for (const tls of ['offered', 'required'])
+  test(
+    `with backchannel.tls ${tls}, the secret changes twice under load, and the old ones open nothing`,
+    { tags: tls === 'required' ? [] : ['long'] },
+    async () => {
+      const { pair, machines, site } = await witnessedSite(`backchannel.tls=${tls}`);
+      const { active, passive, traffic, witness } = site;
+      let disconnects = 0;
+      for (const { client } of [traffic.subscriber, ...traffic.publishers])
+        client.on('close', () => (disconnects += 1));
+      const expectSameStates = site.watchStates();
+      const { web, admin } = pair.ports[active];
+      const signIn = async (): Promise<string> => {
+        const { output } = await machines.run('web --on', active);
+        const body = JSON.stringify({ link: /#in=([\w-]+)/.exec(output)?.[1] });
+        return (await (await fetch(`http://127.0.0.1:${web}/sign-in`, { method: 'POST', body })).json()).pass;
+      };
+      const session = await signIn();
+      expect(await statusWith(web, session)).toBe(200);
+      const headers = { authorization: `Bearer ${readOnlyToken(SECRET)}` };
+      const stream = await new Promise<{ statusCode?: number; destroyed: boolean }>((settle) =>
+        get({ host: '127.0.0.1', port: admin, path: '/watch', headers }, (one) =>
+          settle(one.on('error', () => {}).resume()),
+        ),
+      );
+      expect(stream).toMatchObject({ statusCode: 200, destroyed: false });
 
-    await machines.change(passive, SECOND);
-    expect(await machines.run('apply', active, '--yes', '--new-secret')).toMatchObject({ code: 0 });
-    const latest: string = parse(await readFile(machines.file(passive), 'utf8')).pair.secret;
-    pair.secretOfProfile = latest;
-    await site.waitUntilProtected();
-    expectSameStates();
-    expect(disconnects).toBe(0);
-    expect(pair.transcript()).not.toContain(latest);
-    expect(pair.transcript()).not.toMatch(/LOCK_LOST|LS_CHANNEL_SECRET|secret-0123456789/);
+      await machines.change(passive, SECOND);
+      expect(await machines.run('apply', active, '--yes', '--new-secret')).toMatchObject({ code: 0 });
+      const latest: string = parse(await readFile(machines.file(passive), 'utf8')).pair.secret;
+      pair.secretOfProfile = latest;
+      await site.waitUntilProtected();
+      expectSameStates();
+      expect(disconnects).toBe(0);
+      expect(pair.transcript()).not.toContain(latest);
+      expect(pair.transcript()).not.toMatch(/LOCK_LOST|LS_CHANNEL_SECRET|secret-0123456789/);
 
-    // A witness in a container is given its first key at each start.
-    await addHostedPair(witness.directory, PAIR, { replacesKey: true, isRepeated: true });
-    for (const secret of [SECRET, SECOND]) {
-      const access = { host: '127.0.0.1', port: witness.port, pair: PAIR.name, key: witnessKey(secret) };
-      for (const otherKey of ['', witnessKey(latest)])
-        expect(
-          await requestWitnessInfo({ ...access, otherKey }, { timeoutMs: 30_000, measures: false }),
-        ).toMatchObject({ kind: 'refused' });
-      for (const name of SERVERS) {
-        const port = pair.ports[name].admin;
-        await expect(
-          new AdminClient({ host: '127.0.0.1', port, secret }).status(30_000),
-        ).rejects.toMatchObject({ code: 'LS_ADMIN_TOKEN' });
-        expect(await statusWith(port, readOnlyToken(secret))).toBe(401);
+      // A witness in a container is given its first key at each start.
+      await addHostedPair(witness.directory, PAIR, { replacesKey: true, isRepeated: true });
+      for (const secret of [SECRET, SECOND]) {
+        const access = { host: '127.0.0.1', port: witness.port, pair: PAIR.name, key: witnessKey(secret) };
+        for (const otherKey of ['', witnessKey(latest)])
+          expect(
+            await requestWitnessInfo({ ...access, otherKey }, { timeoutMs: 30_000, measures: false }),
+          ).toMatchObject({ kind: 'refused' });
+        for (const name of SERVERS) {
+          const port = pair.ports[name].admin;
+          await expect(
+            new AdminClient({ host: '127.0.0.1', port, secret }).status(30_000),
+          ).rejects.toMatchObject({ code: 'LS_ADMIN_TOKEN' });
+          expect(await statusWith(port, readOnlyToken(secret))).toBe(401);
+        }
       }
-    }
-    expect(await statusWith(admin, readOnlyToken(latest))).toBe(200);
-    expect([await statusWith(web, session), await statusWith(web, await signIn())]).toEqual([401, 200]);
-    await expect.poll(() => stream.destroyed).toBe(true);
+      expect(await statusWith(admin, readOnlyToken(latest))).toBe(200);
+      expect([await statusWith(web, session), await statusWith(web, await signIn())]).toEqual([401, 200]);
+      await expect.poll(() => stream.destroyed).toBe(true);
 
-    await site.kill(passive);
-    await machines.write(passive, SECOND);
-    await pair.start(passive).line(/LS_CHANNEL_SECRET/);
-    await site.kill(passive);
-    await machines.write(passive, latest);
-    pair.start(passive);
-    await witness.end('SIGKILL');
-    await witness.start();
+      await site.kill(passive);
+      await machines.write(passive, SECOND);
+      await pair.start(passive).line(/LS_CHANNEL_SECRET/);
+      await site.kill(passive);
+      await machines.write(passive, latest);
+      pair.start(passive);
+      await witness.end('SIGKILL');
+      await witness.start();
+      await site.waitUntilProtected();
+      await site.failOver();
+      await site.expectNothingLost();
+    },
+  );
+
+test(
+  'a change survives the kill of either server in each round, and waits for an absent witness',
+  { tags: ['long'] },
+  async () => {
+    const { pair, machines, site } = await witnessedSite('backchannel.tls=required');
+    await site.witness.end('SIGKILL');
+    expect(await machines.run('apply', site.active, '--yes', '--new-secret')).toMatchObject(
+      refusal(5, 'the witness has not taken'),
+    );
+    await site.witness.start();
     await site.waitUntilProtected();
-    await site.failOver();
+
+    for (const [n, role] of (['active', 'passive', 'active', 'passive'] as const).entries()) {
+      const [next, victim, on] = [`${SECOND}-${n}`, site[role], site.passive];
+      // The standby writes its file first in each round, so the other server is then a round behind.
+      const killed = new Promise<void>((settle) => {
+        const watcher = watch(dirname(machines.file(on)), async () => {
+          const { secret, otherSecret } = parse(await readFile(machines.file(on), 'utf8')).pair;
+          if ((n < 2 ? secret : otherSecret) !== pair.secretOfProfile || otherSecret === undefined) return;
+          watcher.close();
+          settle(site.kill(victim));
+        });
+        onTestFinished(() => watcher.close());
+      });
+      expect((await machines.run('apply', on, '--yes', '--new-secret')).code).not.toBe(0);
+      await killed;
+      await site.traffic.waitForAcks(50);
+      pair.start(victim);
+      await pair.server(victim).line(/switched to PASSIVE/);
+      await machines.change(on, next);
+      await site.waitUntilProtected();
+    }
+
+    await site.kill(site.passive);
+    await pair.waitForState(site.active, 'STANDALONE');
+    const expectSameStates = site.watchStates();
+    expect(await machines.tryChange(site.active, THIRD)).toMatchObject(refusal(5, '--alone'));
+    await machines.change(site.active, THIRD, '--alone');
+    await site.traffic.waitForAcks(400);
+    expectSameStates();
+    await machines.write(site.passive, THIRD);
+    pair.start(site.passive);
+    await site.waitUntilProtected();
     await site.expectNothingLost();
   },
+  300_000,
 );
-
-test('a change survives the kill of either server in each round, and waits for an absent witness', async () => {
-  const { pair, machines, site } = await witnessedSite('backchannel.tls=required');
-  await site.witness.end('SIGKILL');
-  expect(await machines.run('apply', site.active, '--yes', '--new-secret')).toMatchObject(
-    refusal(5, 'the witness has not taken'),
-  );
-  await site.witness.start();
-  await site.waitUntilProtected();
-
-  for (const [n, role] of (['active', 'passive', 'active', 'passive'] as const).entries()) {
-    const [next, victim, on] = [`${SECOND}-${n}`, site[role], site.passive];
-    // The standby writes its file first in each round, so the other server is then a round behind.
-    const killed = new Promise<void>((settle) => {
-      const watcher = watch(dirname(machines.file(on)), async () => {
-        const { secret, otherSecret } = parse(await readFile(machines.file(on), 'utf8')).pair;
-        if ((n < 2 ? secret : otherSecret) !== pair.secretOfProfile || otherSecret === undefined) return;
-        watcher.close();
-        settle(site.kill(victim));
-      });
-      onTestFinished(() => watcher.close());
-    });
-    expect((await machines.run('apply', on, '--yes', '--new-secret')).code).not.toBe(0);
-    await killed;
-    await site.traffic.waitForAcks(50);
-    pair.start(victim);
-    await pair.server(victim).line(/switched to PASSIVE/);
-    await machines.change(on, next);
-    await site.waitUntilProtected();
-  }
-
-  await site.kill(site.passive);
-  await pair.waitForState(site.active, 'STANDALONE');
-  const expectSameStates = site.watchStates();
-  expect(await machines.tryChange(site.active, THIRD)).toMatchObject(refusal(5, '--alone'));
-  await machines.change(site.active, THIRD, '--alone');
-  await site.traffic.waitForAcks(400);
-  expectSameStates();
-  await machines.write(site.passive, THIRD);
-  pair.start(site.passive);
-  await site.waitUntilProtected();
-  await site.expectNothingLost();
-}, 300_000);
 
 test('on a network, only a pair that already has a weak or readable secret starts with it', async ({
   skip,

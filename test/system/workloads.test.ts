@@ -43,6 +43,7 @@ for (const old of ['primary', 'secondary'] as const)
   for (const workload of CASES.map((one) => ({ ...USUAL, ...one })))
     test.runIf(canMount)(
       `the stores are equal if the ${old} has the last release: ${workloadText(workload)}`,
+      { tags: old === 'primary' ? [] : ['long'] },
       async ({ skip }) => {
         const program = (await releasedProgram(LAST_RELEASE)) ?? skip();
         const pair = await LimitedPair.start({
