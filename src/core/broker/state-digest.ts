@@ -57,15 +57,15 @@ export function digestOf(state: State, declared: DeclaredQueues): string {
 }
 
 function addQueue(digest: Digest, opId: OpId, queue: MessageQueue): void {
-  const [{ next, length: messages, bytes }, { writer }] = [queue, digest];
+  const { next, length: messages, bytes } = queue;
   // The first number is left out, because one server may know it more exactly than the other.
   digest.add(stateKey('counter', opId), counterValue({ next, first: 0, messages, bytes }));
   for (const { number, message, qos, isRetained, ids } of queue.since(0)) {
-    writer.u64(message.opId.seq).u32(message.opId.index);
-    writer.u8(qos + (isRetained ? 4 : 0));
-    for (const id of ids) writer.u32(id);
-    digest.add(pageKey(opId, number), writer.take());
-    digest.add(stateKey('message', message.opId), messageValue(message, writer));
+    const flags = new ByteWriter(64).u64(message.opId.seq).u32(message.opId.index);
+    flags.u8(qos + (isRetained ? 4 : 0));
+    for (const id of ids) flags.u32(id);
+    digest.add(pageKey(opId, number), flags.take());
+    digest.add(stateKey('message', message.opId), messageValue(message));
   }
 }
 
@@ -74,8 +74,6 @@ function addQueue(digest: Digest, opId: OpId, queue: MessageQueue): void {
  * forgery.
  */
 class Digest {
-  /** For the values of messages, which are too many for a buffer each. */
-  readonly writer = new ByteWriter(64 * 1024);
   #low = 0;
   #high = 0;
 
@@ -95,15 +93,10 @@ class Digest {
  * cancel out.
  */
 function hash(key: Uint8Array, value: Uint8Array, seed: number): number {
-  let state = fnv(value, fnv(key, seed));
+  let state = seed;
+  for (const byte of key) state = Math.imul(state ^ byte, 0x01000193);
+  for (const byte of value) state = Math.imul(state ^ byte, 0x01000193);
   state = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
   state = Math.imul(state ^ (state >>> 13), 0xc2b2ae35);
   return (state ^ (state >>> 16)) >>> 0;
-}
-
-function fnv(bytes: Uint8Array, start: number): number {
-  let state = start | 0;
-  // oxlint-disable-next-line typescript/prefer-for-of -- An iterator takes several times as long.
-  for (let at = 0; at < bytes.length; at += 1) state = Math.imul(state ^ (bytes[at] ?? 0), 0x01000193);
-  return state;
 }

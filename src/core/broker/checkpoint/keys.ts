@@ -189,10 +189,8 @@ export function failuresFrom(value: Buffer): MessageFailures {
   return { count, annotations, dueAt: numberInField(dueAt) };
 }
 
-export function messageValue(
-  message: Message,
-  writer = new ByteWriter(40 + message.address.length + message.bytes),
-): Buffer {
+export function messageValue(message: Message): Buffer {
+  const writer = new ByteWriter(40 + message.address.length + message.bytes);
   encodeContent(writer, message);
   return writer.take();
 }
