@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { ConsumerAccount } from '../../../src/runtime/connections/delivery/consumer-account.ts';
 import { DELIVERY_BYTES, DeliveryBudget } from '../../../src/runtime/connections/delivery/delivery-budget.ts';
+import { OutputAccount } from '../../../src/runtime/connections/delivery/output-account.ts';
 import { flowOf } from '../../../src/server/queues/queue-flow.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { AmqpPair } from '../../support/memory/amqp-pair.ts';
@@ -228,4 +229,16 @@ test('at a memory alarm, consumers give back the large messages that they have n
   expect(accounts.map(({ credit }) => credit)).toEqual([0, 0, 0]);
   for (const account of accounts) account.sentAll();
   expect(accounts.map(assign)).toEqual([true, true, false]);
+});
+
+test('small writes reach the budget together, and a connection hides less than 1 KiB of them', () => {
+  const clock = new SimClock();
+  const budget = new DeliveryBudget(clock, () => BUDGET);
+  const add = vi.spyOn(budget, 'add');
+  const account = new OutputAccount({ budget, clock, holder: {}, backlog: () => 0, onContended: vi.fn() });
+  for (const n of numbers(1_000)) {
+    account.wrote(Buffer.alloc(10));
+    expect(10 * (n + 1) - budget.use.bytes).toBeLessThan(1024);
+  }
+  expect(add).toHaveBeenCalledTimes(9);
 });
