@@ -33,7 +33,7 @@ export async function lossLines(target: Target, until: number, heardAt: number |
     `The backup has everything until ${zonedText(until)}. The archive last heard from the pair at ${zonedText(lastAt)}.`,
     rate === 0
       ? 'The pair took no messages in the minute before. Whatever it has taken since is missing.'
-      : `At ${shown} messages a second, about ${missingAt(lastAt + UNHEARD_MS)} may be missing if the pair failed then, or ${missingAt(Math.max(Date.now(), lastAt + UNHEARD_MS))} if it has served until now.`,
+      : `The pair took ${shown} messages per second. If it failed at that last contact, about ${missingAt(lastAt + UNHEARD_MS)} may be missing. If it is still active, about ${missingAt(Math.max(Date.now(), lastAt + UNHEARD_MS))} may be missing.`,
   ];
 }
 

@@ -28,7 +28,7 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   return [
     `${verdict}   ${pair}`.slice(0, WIDTH),
     ...wrapLines(`${who.charAt(0).toUpperCase()}${who.slice(1)}.`),
-    `${pluralText(repairs.length, 'thing')} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
+    `${pluralText(repairs.length, 'thing')} to repair, ${warnings.length} to think about, ${passed.length} passed${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
     '',
     ...repairs.flatMap((one) => paragraph('REPAIR', one)),
     ...warnings.flatMap((one) => paragraph('THINK', one)),
@@ -39,7 +39,7 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   ].join('\n');
 }
 
-/** These findings answer a question, so they are shown even if they are in order. */
+/** These findings answer a question, so they are shown even if they have passed. */
 const isAlwaysShown = ({ check, on }: ServerFinding): boolean =>
   check === 'timeouts' || check === 'line' || (check === 'clients' && on === 'pair');
 

@@ -104,7 +104,7 @@ export function queueRemarks(queue: QueueReport, advice: 'command' | 'none' = 'c
 
 const stateNotes = (queue: QueueReport, advice: 'command' | 'none' = 'command'): string[] => [
   ...(isFillingUp(queue) ? [`${Math.floor(queue.fill * 100)} % full`] : []),
-  ...(queue.isParked === true ? ['parked: its messages are meant to stay'] : []),
+  ...(queue.isParked === true ? ['parked: it needs no consumer'] : []),
   ...(queue.deadLetterQueue === queue.name ? ['has the dead letters of other queues'] : []),
   ...queueNotes(queue),
   ...(queue.isSuspended === true ? [SUSPENDED_TEXT] : []),
