@@ -4,83 +4,68 @@
  */
 import { join } from 'node:path';
 import { coverage, specifications } from '../test/conformance/coverage.ts';
-import { citationOf, type Version } from '../test/conformance/statement.ts';
-import { CITATION, citationsIn, type Citation } from './tidy/citations.ts';
+import { citationOf, type Statement, type Version } from '../test/conformance/statement.ts';
+import { citationsIn } from './tidy/citations.ts';
 import { filesBelow, openSource } from './tidy/project.ts';
 
 /** Returns the page with new tables. It stays unchanged if it has no place for them. */
 export function conformancePage(root: string, page: string): string {
-  const tests = testsByCitation(root);
+  const sources = filesBelow(join(root, 'test'), '.ts').map((file) => openSource(root, file));
+  const tests = Map.groupBy(citationsIn(sources), ({ citation }) => citation);
+  const filesOf = (citation: string): string[] => [...new Set(tests.get(citation)?.map(({ file }) => file))];
   return (['3.1.1', '5.0', 'AMQP'] as const).reduce((text, version) => {
     const section = new RegExp(`(<!-- statements ${version} -->\n)[^]*?(<!-- end -->)`);
-    const table = tableOf(version, tests);
-    return text.replace(section, (_, begin: string, end: string) => `${begin}${table}${end}`);
+    const tables = tablesOf(version, filesOf);
+    return text.replace(section, (_, begin: string, end: string) => `${begin}${tables}${end}`);
   }, page);
 }
 
-function testsByCitation(root: string): ReadonlyMap<string, readonly Citation[]> {
-  const sources = filesBelow(join(root, 'test'), '.ts').map((file) => openSource(root, file));
-  const tests = new Map<string, Citation[]>();
-  for (const found of citationsIn(sources)) {
-    const others = tests.get(found.citation);
-    if (others === undefined) tests.set(found.citation, [found]);
-    else others.push(found);
-  }
-  return tests;
-}
-
-function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[]>): string {
+function tablesOf(version: Version, filesOf: (citation: string) => readonly string[]): string {
   const statements = specifications[version];
-  const counts = { tested: 0, apart: 0, open: 0, differing: 0 };
-  const rows = statements.map((statement) => {
+  const name = version === 'AMQP' ? 'AMQP 1.0' : `MQTT ${version}`;
+  const tested = statements.filter((statement) => filesOf(citationOf(version, statement)).length > 0).length;
+  const deviations = statements.flatMap(({ id, says, differs }) =>
+    differs === undefined ? [] : [`| ${id} | ${says} | ${differs.behaviour} | ${differs.reason} |`],
+  );
+  const rowOf = (statement: Statement): string => {
+    const { id, binds, says, differs } = statement;
     const citation = citationOf(version, statement);
-    const citing = tests.get(citation) ?? [];
-    const apart = coverage.notApplicable[citation];
-    const { differs } = statement;
-    if (differs !== undefined) counts.differing += 1;
-    if (citing.length > 0) counts.tested += 1;
-    else if (apart !== undefined) counts.apart += 1;
-    else counts.open += 1;
-    const where =
-      citing.length > 0
-        ? testsText(citing)
-        : apart !== undefined
-          ? // Each table covers one specification, so statements have the names that they have there.
-            `Not applicable: ${apart.replaceAll('MQTT5-', 'MQTT-')}`
-          : '**Open**: no test cites it';
-    const says =
-      differs === undefined ? statement.says : `${statement.says} **Lockstep differs**: ${differs}`;
-    return `| ${statement.id} | ${statement.binds} | ${says} | ${where} |`;
-  });
-  const { tested, apart, open, differing } = counts;
+    const mark = differs === undefined ? '' : ` **[Lockstep deviates](#${anchorOf(name)}).**`;
+    return `| ${id} | ${binds} | ${says}${mark} | ${testsText(citation, filesOf(citation))} |`;
+  };
   return `
-${statements.length} statements: ${tested} tested, ${apart} not applicable, ${open} open.${differing > 0 ? ` Lockstep differs from ${differing} of those tested.` : ''}
+${statements.length} statements: ${tested} with a test, ${statements.length - tested} without.
 
-| number | binds | says | tested by |
+### Deviations from ${name}
+
+| number | requirement | what Lockstep does | reason |
 |---|---|---|---|
-${rows.join('\n')}
+${deviations.join('\n')}
+
+### Statements of ${name}
+
+| number | applies to | requirement | tested in |
+|---|---|---|---|
+${statements.map(rowOf).join('\n')}
 
 `;
 }
 
-/** Returns the title of one test, preferably from test/conformance, and the files of the others. */
-function testsText(citing: readonly Citation[]): string {
-  const ordered = [...citing].sort((a, b) => Number(isConformance(b)) - Number(isConformance(a)));
-  const [first, ...rest] = ordered;
-  if (first === undefined) return '';
-  const others = [...new Set(rest.map(({ file }) => file))].filter((file) => file !== first.file);
-  return [`${plainTitle(first.title)} (${link(first.file)})`, ...others.map(link)].join(', ');
+const anchorOf = (name: string): string =>
+  `deviations-from-${name.toLowerCase().replace(' ', '-').replaceAll('.', '')}`;
+
+/** Returns links to the test files, those in test/conformance first, or the reason why there is no test. */
+function testsText(citation: string, files: readonly string[]): string {
+  if (files.length > 0)
+    return files
+      .toSorted((a, b) => Number(isConformance(b)) - Number(isConformance(a)))
+      .map(link)
+      .join(', ');
+  // Each table covers one specification, so statements have the names that they have there.
+  const reason = coverage.notApplicable[citation]?.replaceAll('MQTT5-', 'MQTT-');
+  return `**No test.** ${reason ?? 'No reason is recorded.'}`;
 }
 
-const isConformance = ({ file }: Citation): boolean => file.startsWith('test/conformance/');
+const isConformance = (file: string): boolean => file.startsWith('test/conformance/');
 
 const link = (file: string): string => `[${file.replace(/^test\/|\.test\.ts$/g, '')}](../../${file})`;
-
-/** Removes the citations, writes `…` for the values that a table inserts, and escapes Markdown. */
-const plainTitle = (title: string): string =>
-  title
-    .replace(/%[sdij]/g, '…')
-    .replace(/\s*[[(](?:[^\])]*\b(?:MQTT5?|AMQP)-\d[^\])]*|…)[\])]/g, '')
-    .replace(CITATION, '')
-    .replace(/[|<>*_`]/g, (mark) => `\\${mark}`)
-    .trim();

@@ -7,40 +7,32 @@
 import * as ts from 'typescript/ast';
 import type { Source } from './project.ts';
 
-/** `title`: as in the code, with `…` for inserted values. */
-export type Citation = Readonly<{ citation: string; file: string; title: string }>;
+type Citation = Readonly<{ citation: string; file: string }>;
 
 /** A complete number, or its beginning: `MQTT-4.3.2` is a clause, not a statement. */
 export const CITATION = /\b(?:MQTT5?|AMQP)-\d+(?:\.\d+)*(?:-\d+)?\b/g;
 const ONLY_CITATIONS = /^(?:(?:MQTT5?|AMQP)-[\d.]+-\d+(?:, |$))+$/;
 
-/** Sorted by file and line. */
+/** Sorted by file. */
 export const citationsIn = (sources: readonly Source[]): readonly Citation[] =>
   sources
     .filter(({ path, text }) => path.startsWith('test/') && text.search(CITATION) !== -1)
     .flatMap(citationsOf);
 
 function citationsOf({ path, tree }: Source): Citation[] {
-  const found: Citation[] = [];
-  const tables: { citation: string; at: number }[] = [];
-  const made: { title: string; at: number }[] = [];
+  const inTitles: string[] = [];
+  const inTables: string[] = [];
+  let hasBuiltTitle = false;
   const visit = (node: ts.Node): void => {
     if (ts.isStringLiteralLikeNode(node) && ONLY_CITATIONS.test(node.text))
-      for (const [citation] of node.text.matchAll(CITATION)) tables.push({ citation, at: node.pos });
-    const title = titleOf(node);
-    if (title !== null) {
-      for (const [citation] of title.matchAll(CITATION)) found.push({ citation, file: path, title });
-      if (/…|%s/.test(title)) made.push({ title, at: node.pos });
-    }
+      inTables.push(...(node.text.match(CITATION) ?? []));
+    const title = titleOf(node) ?? '';
+    inTitles.push(...(title.match(CITATION) ?? []));
+    hasBuiltTitle ||= /…|%s/.test(title);
     node.forEachChild(visit);
   };
   visit(tree);
-  for (const { citation, at } of tables) {
-    // The table is before the test that uses it, or part of it: `test.each(table)(title)`.
-    const title = (made.find((one) => one.at >= at) ?? made.at(-1))?.title;
-    if (title !== undefined) found.push({ citation, file: path, title });
-  }
-  return found;
+  return [...inTitles, ...(hasBuiltTitle ? inTables : [])].map((citation) => ({ citation, file: path }));
 }
 
 /** Matches `test('…')` and `test.each(…)('…')`, but not tests that are skipped or expected to fail. */

@@ -8,12 +8,12 @@
 export type Statement = Readonly<{
   /** As printed in the specification: `MQTT-3.1.2-24`. For AMQP, the section and our own number: `AMQP-2.6.7-1`. */
   id: string;
-  /** In our own words. The wording of the specification is decisive. */
+  /** Markdown, in our own words. It must be clear without its neighbours. The specification's wording is decisive. */
   says: string;
   /** Who must comply. */
   binds: 'server' | 'client' | 'both';
-  /** What Lockstep does instead, and why. The test that cites the statement shows that. */
-  differs?: string;
+  /** A deliberate deviation: what Lockstep does instead, and why. */
+  differs?: Readonly<{ behaviour: string; reason: string }>;
 }>;
 
 export type Version = '3.1.1' | '5.0' | 'AMQP';
