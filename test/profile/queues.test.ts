@@ -102,7 +102,7 @@ test.each([
   ['"orders.>": {}', 'the only wildcard'],
   ['"orders.#": {}', 'the only wildcard'],
   ['"$queue/*": {}', 'without the prefix'],
-  ['"DLQ.*": { failuresMax: 1 }', 'only messagesMax and sizeMax'],
+  ['"DLQ.*": { failuresMax: 1 }', 'only messagesMax, sizeMax, whenFull'],
   ['"*": { redeliveryDelay: 5 }', 'read as milliseconds'],
 ])('the pattern %s gets a warning', async (entry, text) => {
   const { home, fileOf } = await written(`{}\nqueueSettings: { ${entry} }`);

@@ -318,7 +318,7 @@ function nameWarning(name: string): string | null {
 }
 
 /** The only settings that patterns give to a dead-letter queue. */
-export const DEAD_LETTER_KEYS: readonly string[] = ['messagesMax', 'sizeMax'];
+export const DEAD_LETTER_KEYS: readonly string[] = ['messagesMax', 'sizeMax', 'whenFull'];
 
 /** Finds patterns that may not mean what was typed. */
 export const patternWarnings = (patterns: QueuePatterns): readonly QueueIssue[] =>
@@ -344,5 +344,5 @@ function patternWarning(pattern: string, keys: readonly string[]): string | null
     return nameWarning(pattern) ?? queuePatternIssue(pattern.replace(/^subscription#.*/, '*'));
   return keys.every((key) => DEAD_LETTER_KEYS.includes(key))
     ? null
-    : `only ${DEAD_LETTER_KEYS.join(' and ')} below it, because dead letters have no other settings`;
+    : `only ${DEAD_LETTER_KEYS.join(', ')} below it, because dead letters have no other settings`;
 }

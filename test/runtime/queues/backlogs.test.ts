@@ -192,6 +192,21 @@ test('dead letters exceed their limit, and their queue refuses messages until th
   expect([await sendUpTo(pair, 1, '$queue/q'), await problemsOf(pair)]).toEqual([1, []]);
 });
 
+test('dead letters push out the oldest if a pattern for them says so, and their queue goes on', async () => {
+  const pair = await AmqpPair.start();
+  void pair.server.setQueues([], { 'DLQ.*': { messagesMax: 2, whenFull: 'dropOldest' } });
+  await pair.fill('q', '1', '2', '3', '4');
+  const worker = await pair.connect();
+  await worker.consume('q');
+  for (const { id } of worker.received) {
+    worker.dispose(id, { type: 'rejected', error: null });
+    await pair.run(100);
+  }
+  const clerk = await pair.connect();
+  await clerk.consume('DLQ.q');
+  expect([clerk.bodies, await sendUpTo(pair, 1, '$queue/q')]).toEqual([['3', '4'], 1]);
+});
+
 test('dead letters stop dropping right after a takeover that must first declare queues', async () => {
   const pair = await AmqpPair.start({ queues: queuesFrom({ q: { from: ['t'] } }) });
   await pair.commit(

@@ -107,8 +107,9 @@ test.each([
 ] as const)('each setting comes from the first place that has it (%#)', (queue, key, value, source) => {
   const resolver = resolverWith({
     '*': { messagesMax: 7, failuresMax: 1 },
+    'DL*': { whenFull: 'dropOldest' },
     'a.*': { failuresMax: 2, redeliveryDelay: 300_000 },
-    'DLQ.*': { sizeMax: 1024, whenFull: 'refuse' },
+    'DLQ.*': { sizeMax: 1024 },
     'subscription#shop#*': { redeliveryDelay: 0 },
   });
   const { values, sources } = resolver.explain(resolver.resolve(queue));
