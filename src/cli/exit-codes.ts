@@ -15,13 +15,16 @@ export const exitCodes = {
     meaning: 'A port or the store could not be opened. Usually this server is already running.',
   },
   refused: { code: 5, meaning: 'The command was refused or failed. The output shows the reason.' },
-  silent: { code: 6, meaning: 'The server is not responding; `status`: neither server is.' },
+  silent: { code: 6, meaning: 'The server is not responding. For `status`: neither server is responding.' },
   stopped: {
     code: 7,
     meaning:
       'The server stopped itself to protect the messages, for example because its disk failed. The log shows the reason.',
   },
-  interrupted: { code: 8, meaning: 'A second signal ended the server immediately, without a clean stop.' },
+  interrupted: {
+    code: 8,
+    meaning: 'The server got a second Ctrl-C or stop signal while it was stopping, and exited immediately.',
+  },
   alone: {
     code: 10,
     meaning:
@@ -37,7 +40,7 @@ export const exitCodes = {
   again: {
     code: 142,
     meaning:
-      '`serve`: the server exited in order to be restarted, after `lockstep restart` or because it was frozen while the other server was active.',
+      '`serve`: the server must be started again. Either you ran `lockstep restart`, or it froze and the other server took over.',
   },
 } as const;
 

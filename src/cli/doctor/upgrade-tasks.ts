@@ -192,7 +192,7 @@ export const UPGRADE_TASKS: readonly UpgradeTask[] = [
     condition: 'a disconnected consumer should lose messages rather than hold up publishers',
     change:
       '**A full session, subscription, forward or dead-letter queue refuses new messages.** This also applies at limits that you have set yourself.',
-    todo: 'Write `mqtt.queueWhenFull: dropOldest` for MQTT sessions. For the others, write the keys in [A backlog is full](recovery.md#a-backlog-is-full).',
+    todo: 'Write `mqtt.queueWhenFull: dropOldest` for MQTT sessions. For the others, the manual lists the keys under "[A backlog is full](recovery.md#a-backlog-is-full)".',
     concerns: ({ profile }) => !isSetIn(profile, ['mqtt', 'queueWhenFull']),
   },
   {
