@@ -2,7 +2,7 @@
 import MiniSearch from 'minisearch';
 import type { Manual } from './manual.ts';
 import { plainText } from './page.ts';
-import { FILLERS, isSymptomWord, placesForSymptom, wordsOf } from './symptoms.ts';
+import { FILLERS, isSymptomWord, placesForSymptom, withJoinedCompounds, wordsOf } from './symptoms.ts';
 
 /** `name`: what `lockstep help` takes to show it. */
 type Hit = Readonly<{ name: string; title: string; excerpt: string }>;
@@ -56,7 +56,7 @@ export class ManualSearch {
   #corrected(query: string): string {
     const similar = (word: string): string | undefined =>
       this.#index.search(word, { fuzzy: 0.3 })[0]?.terms[0];
-    return wordsOf(query)
+    return wordsOf(withJoinedCompounds(query))
       .map((word) =>
         isSymptomWord(word) || this.#index.search(word).length > 0 ? word : (similar(word) ?? word),
       )

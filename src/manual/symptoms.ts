@@ -145,9 +145,12 @@ const COMPOUNDS: readonly (readonly [RegExp, string])[] = [
   [/\bcom(e|ing) (back|up)\b/, 'start'],
 ];
 
+export const withJoinedCompounds = (text: string): string =>
+  COMPOUNDS.reduce((all, [words, one]) => all.replace(words, one), text.toLowerCase());
+
 const meaningsOf = (text: string): Set<string> =>
   new Set(
-    wordsOf(COMPOUNDS.reduce((all, [words, one]) => all.replace(words, one), text.toLowerCase()))
+    wordsOf(withJoinedCompounds(text))
       .filter((word) => word !== '' && !FILLERS.has(word))
       .map((word) => MEANINGS.get(stemOf(word)) ?? stemOf(word)),
   );
