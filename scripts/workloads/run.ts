@@ -102,16 +102,26 @@ class Run {
   async #checkQueuesOfAbsent(): Promise<void> {
     const unchecked = new Set(range(this.#workload.consumers).map(consumerId));
     for (const n of this.#sample()) unchecked.delete(consumerId(n));
+    for await (const { name, messages } of this.#subscriberQueues())
+      if (unchecked.delete(name) && messages < this.#messages)
+        throw new Error(`${name} has ${messages} of ${this.#messages} messages`);
+    if (unchecked.size > 0) throw new Error(`${unchecked.size} subscriptions are missing`);
+  }
+
+  /** A subscriber of AMQP 0-9-1 has a queue with its name, and the others have a session or a subscription. */
+  async *#subscriberQueues(): AsyncGenerator<Readonly<{ name: string; messages: number }>> {
+    if (this.#workload.consumerProtocol === 'amqp091')
+      return yield* (await this.#api().get('/declared-queues', {}, PATIENT)).queues;
     let after: string | null = null;
     do {
       const query: { after?: string } = after === null ? {} : { after };
       const page = await this.#api().get('/clients', query, PATIENT);
-      for (const { clientId, queuedMessages } of page.clients)
-        if (unchecked.delete(clientId) && queuedMessages < this.#messages)
-          throw new Error(`${clientId} has ${queuedMessages} of ${this.#messages} messages`);
+      yield* page.clients.map(({ clientId, queuedMessages }) => ({
+        name: clientId,
+        messages: queuedMessages,
+      }));
       after = page.next;
     } while (after !== null);
-    if (unchecked.size > 0) throw new Error(`${unchecked.size} subscriptions are missing`);
   }
 
   #api() {
