@@ -187,7 +187,11 @@ const TLS_ROWS: readonly Row[] = [
     distrust('devices.crt'),
     unmet('listeners', 'primary accepts client certificates from CN=Lockstep tests'),
   ],
-  ['tls.sniDirectory', remove('sni/devices.test.crt'), unmet('listeners', 'no certificate for devices.test')],
+  [
+    'tls.sniDirectory',
+    reissue('sni/devices.test', 'authority', ['other.test']),
+    unmet('listeners', 'no certificate for devices.test'),
+  ],
   [
     'listeners.more.*.certificateFile',
     reissue('office', 'authority', ['other.test']),
@@ -220,6 +224,8 @@ async function tlsSite(): Promise<readonly [Site, Record<string, unknown>]> {
   const settings = {
     ...{ 'listeners.mqtts.enabled': true, 'tls.certificateFile': certificateFile, 'tls.keyFile': keyFile },
     'tls.sniDirectory': dirname(site.certificate('sni/devices.test', { names: ['devices.test'] }).keyFile),
+    // Only names by which clients reach a server are compared.
+    'peer.clientHost': 'localhost',
     'tls.clientCertificates': 'optional',
     'tls.clientCaFile': site.write('devices.crt', site.authority.certificate),
   };
