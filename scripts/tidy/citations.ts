@@ -20,18 +20,18 @@ export const citationsIn = (sources: readonly Source[]): readonly Citation[] =>
     .flatMap(citationsOf);
 
 function citationsOf({ path, tree }: Source): Citation[] {
-  const inTitles: string[] = [];
+  const titles: string[] = [];
   const inTables: string[] = [];
-  let hasBuiltTitle = false;
   const visit = (node: ts.Node): void => {
     if (ts.isStringLiteralLikeNode(node) && ONLY_CITATIONS.test(node.text))
       inTables.push(...(node.text.match(CITATION) ?? []));
-    const title = titleOf(node) ?? '';
-    inTitles.push(...(title.match(CITATION) ?? []));
-    hasBuiltTitle ||= /…|%s/.test(title);
+    const title = titleOf(node);
+    if (title !== null) titles.push(title);
     node.forEachChild(visit);
   };
   visit(tree);
+  const inTitles = titles.flatMap((title) => title.match(CITATION) ?? []);
+  const hasBuiltTitle = titles.some((title) => /…|%s/.test(title));
   return [...inTitles, ...(hasBuiltTitle ? inTables : [])].map((citation) => ({ citation, file: path }));
 }
 
