@@ -62,8 +62,9 @@ async function compare(rabbit: RabbitMq, seed: number): Promise<'same' | 'listed
     if (at < 0) return 'same';
     const isDeliveryAtClose = theirs[at].startsWith('channel.close : basic.deliver');
     const committedTo = /^tx.commit : basic.deliver consumerTag=(\S+)/.exec(ours[at])?.[1];
-    const hasPriorities = ours.some((line) =>
-      line.includes(`${committedTo} isDurable=true arguments=x-max-priority`),
+    const hasPriorities = ours.some(
+      (line) =>
+        line.startsWith(`queue.declare queue=${committedTo} `) && /x-max-priority.*declare-ok/.test(line),
     );
     if (isDeliveryAtClose || hasPriorities || (hasEndedCircle(pair) && theirs.join().includes('},{count')))
       return 'listed';
