@@ -20,6 +20,8 @@ import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 import { expectEqualStores, startByForce } from './stores/open.ts';
 
 const QUEUES = ['queues.orders.from=orders', 'queues.wills.from=wills', 'queues.junk.from=junk'];
+/** Messages must not expire before the backup is taken, even on a busy machine. */
+const BACKUP_MS = 20_000;
 
 /** Stands for the systems of production, and notes the path of each request. */
 async function production(): Promise<{ url: string; paths: Set<string>; connections: () => number }> {
@@ -67,7 +69,7 @@ test('a restored pair acts on nothing, also after a restart and a takeover, unti
   expect(await first.pair.run('queue pause orders --on', first.active)).toMatchObject({ code: 0 });
   const file = join(first.pair.home, 'pair.backup');
   const times = join(first.pair.home, 'times.jsonl');
-  const dueAt = Date.now() + 5_000;
+  const dueAt = Date.now() + BACKUP_MS;
   const at = new Date(dueAt).toISOString();
   await writeFile(times, `{"body": "a", "expiresAt": "${at}"}\n{"body": "b", "deliverAt": "${at}"}\n`);
   expect(await first.pair.run(`queue import orders ${times} --on`, first.active)).toMatchObject({ code: 0 });
@@ -152,7 +154,7 @@ test('a damaged note of the restore skips no quarantine, which lists what the ar
   const connection = await connect(first.urlsOf('amqp')[SERVERS.indexOf(first.active)]);
   const channel = await connection.on('error', () => undefined).createConfirmChannel();
   const queues = {
-    short: { messageTtl: 4_000 },
+    short: { messageTtl: BACKUP_MS },
     long: { messageTtl: 3_600_000 },
     idle: { expires: 3_600_000 },
   };
