@@ -134,8 +134,8 @@ export default defineConfig({
         ? [project('long', { include: ['test/long/**/*.test.ts'] })]
         : []),
     ],
-    // Many tests wait more than they compute. The long ones keep the machine busy.
-    maxWorkers: availableParallelism() >= 6 ? 4 : process.env['TEST_SUITE'] === 'long' ? 2 : 3,
+    // Many tests of `npm test` wait more than they compute.
+    maxWorkers: availableParallelism() >= 6 ? 4 : sharesProcesses ? 3 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
     reporters: ['summary', 'watchdog', 'recorder'].map((name) => `./test/support/reporters/${name}.ts`),
