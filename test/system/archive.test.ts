@@ -119,105 +119,118 @@ test('restores the moment before a purge, and starts a new timeline when the pai
   expect(await ordersOn(other, 'primary')).toBe(7);
 }, 300_000);
 
-test('a running archive that loses its newest entries reports that, and takes a base backup at once', async () => {
-  const { pair } = await protectedPair([ARCHIVE_SETTING, QUEUE]);
-  const archive = await ArchiveUnderTest.start(pair);
-  await archive.process.line(/test of a restore.*passed/);
-  await send(pair, 'orders', 1);
-  await archive.waitUntilCurrent();
-  for (const { path } of (await readTimelines(archive.directory))[0].segments) await rm(path);
-  await send(pair, 'orders', 1);
-  await archive.process.line(/Took a base backup/);
-  await expect.poll(() => causesOn(pair)).toEqual(['archiveCheckFailed']);
-  expect(await archive.run('status')).toMatchObject({
-    code: 12,
-    output: expect.stringMatching(/failed.*is damaged/),
-  });
-  expect(await archive.run('backup', '--output', join(pair.home, 'all.backup'))).toMatchObject({ code: 0 });
-});
+test(
+  'a running archive that loses its newest entries reports that, and takes a base backup at once',
+  { tags: ['long'] },
+  async () => {
+    const { pair } = await protectedPair([ARCHIVE_SETTING, QUEUE]);
+    const archive = await ArchiveUnderTest.start(pair);
+    await archive.process.line(/test of a restore.*passed/);
+    await send(pair, 'orders', 1);
+    await archive.waitUntilCurrent();
+    for (const { path } of (await readTimelines(archive.directory))[0].segments) await rm(path);
+    await send(pair, 'orders', 1);
+    await archive.process.line(/Took a base backup/);
+    await expect.poll(() => causesOn(pair)).toEqual(['archiveCheckFailed']);
+    expect(await archive.run('status')).toMatchObject({
+      code: 12,
+      output: expect.stringMatching(/failed.*is damaged/),
+    });
+    expect(await archive.run('backup', '--output', join(pair.home, 'all.backup'))).toMatchObject({ code: 0 });
+  },
+);
 
-test('a frozen archive holds nothing back, and then has a gap; another pair stops it', async () => {
-  const { pair } = await protectedPair([ARCHIVE_SETTING, ...SHORT_JOURNAL]);
-  const archive = await ArchiveUnderTest.start(pair);
-  const [{ segments }] = await readTimelines(archive.directory);
-  archive.process.kill('SIGSTOP');
-  const { key } = parse(await readFile(archive.file, 'utf8'));
-  const clientOf = (name: ServerName) =>
-    new AdminClient({ host: '127.0.0.1', port: pair.ports[name].admin, secret: key, archive: 'north' });
-  const report = { entry: 0, lagMs: 0, coversFrom: null, bytes: 0, stopped: null };
-  const firstSeqOn = async (name: ServerName): Promise<number> =>
-    (
-      await pair
-        .client(name)
-        .post('/archive', { ...report, lastGap: null, lastCheck: null, shortenedAt: null })
-    ).journal.firstSeq;
-  // More than the sockets hold.
-  await send(pair, 'bulk', 200, 200_000);
-  const { stamp } = await pair.status('primary');
-  await pair.until('both journals have dropped those entries', async () => {
-    await send(pair, 'bulk', 20, 200_000);
-    return Math.min(...(await Promise.all(SERVERS.map(firstSeqOn)))) > stamp.seq ? true : null;
-  });
-  archive.process.kill('SIGCONT');
-  await archive.process.line(/LS_ARCHIVE_GAP.*no longer had|no longer had.*LS_ARCHIVE_GAP/);
-  await archive.waitUntilCurrent();
-  const timelines = await readTimelines(archive.directory);
-  expect([timelines.length, timelines[0].segments[0].path]).toEqual([2, segments[0].path]);
-  const { from, to } = timelines[1].facts.gap;
-  const inGap = ['--before', zonedText((from + to) / 2), '--output', join(pair.home, 'gap.backup')];
-  expect((await archive.run('backup', ...inGap)).output).toContain(`, or ${zonedText(to)}`);
+test(
+  'a frozen archive holds nothing back, and then has a gap; another pair stops it',
+  { tags: ['long'] },
+  async () => {
+    const { pair } = await protectedPair([ARCHIVE_SETTING, ...SHORT_JOURNAL]);
+    const archive = await ArchiveUnderTest.start(pair);
+    const [{ segments }] = await readTimelines(archive.directory);
+    archive.process.kill('SIGSTOP');
+    const { key } = parse(await readFile(archive.file, 'utf8'));
+    const clientOf = (name: ServerName) =>
+      new AdminClient({ host: '127.0.0.1', port: pair.ports[name].admin, secret: key, archive: 'north' });
+    const report = { entry: 0, lagMs: 0, coversFrom: null, bytes: 0, stopped: null };
+    const firstSeqOn = async (name: ServerName): Promise<number> =>
+      (
+        await pair
+          .client(name)
+          .post('/archive', { ...report, lastGap: null, lastCheck: null, shortenedAt: null })
+      ).journal.firstSeq;
+    // More than the sockets hold.
+    await send(pair, 'bulk', 200, 200_000);
+    const { stamp } = await pair.status('primary');
+    await pair.until('both journals have dropped those entries', async () => {
+      await send(pair, 'bulk', 20, 200_000);
+      return Math.min(...(await Promise.all(SERVERS.map(firstSeqOn)))) > stamp.seq ? true : null;
+    });
+    archive.process.kill('SIGCONT');
+    await archive.process.line(/LS_ARCHIVE_GAP.*no longer had|no longer had.*LS_ARCHIVE_GAP/);
+    await archive.waitUntilCurrent();
+    const timelines = await readTimelines(archive.directory);
+    expect([timelines.length, timelines[0].segments[0].path]).toEqual([2, segments[0].path]);
+    const { from, to } = timelines[1].facts.gap;
+    const inGap = ['--before', zonedText((from + to) / 2), '--output', join(pair.home, 'gap.backup')];
+    expect((await archive.run('backup', ...inGap)).output).toContain(`, or ${zonedText(to)}`);
 
-  await expect(clientOf('primary').status()).rejects.toMatchObject({ code: 'LS_ADMIN_ROLE' });
-  await expect(clientOf('primary').post('/stop', { why: 'a test' })).rejects.toMatchObject({
-    code: 'LS_ADMIN_ROLE',
-  });
+    await expect(clientOf('primary').status()).rejects.toMatchObject({ code: 'LS_ADMIN_ROLE' });
+    await expect(clientOf('primary').post('/stop', { why: 'a test' })).rejects.toMatchObject({
+      code: 'LS_ADMIN_ROLE',
+    });
 
-  await archive.end('SIGTERM');
-  await pair.end();
-  const { pair: other } = await protectedPair([ARCHIVE_SETTING]);
-  const second = await ArchiveUnderTest.start(other);
-  await second.end('SIGTERM');
-  second.directory = archive.directory;
-  const { servers, heardAt } = await readProgress(archive.directory);
-  await second.serve().line(/LS_ARCHIVE_OTHER_PAIR/);
-  await expect.poll(() => causesOn(other)).toContain('archiveStopped');
-  expect(await readTimelines(archive.directory)).toHaveLength(2);
-  await expect
-    .poll(() => readProgress(archive.directory))
-    .toMatchObject({ servers, heardAt, stopped: expect.stringContaining('another pair') });
-}, 300_000);
+    await archive.end('SIGTERM');
+    await pair.end();
+    const { pair: other } = await protectedPair([ARCHIVE_SETTING]);
+    const second = await ArchiveUnderTest.start(other);
+    await second.end('SIGTERM');
+    second.directory = archive.directory;
+    const { servers, heardAt } = await readProgress(archive.directory);
+    await second.serve().line(/LS_ARCHIVE_OTHER_PAIR/);
+    await expect.poll(() => causesOn(other)).toContain('archiveStopped');
+    expect(await readTimelines(archive.directory)).toHaveLength(2);
+    await expect
+      .poll(() => readProgress(archive.directory))
+      .toMatchObject({ servers, heardAt, stopped: expect.stringContaining('another pair') });
+  },
+  300_000,
+);
 
-test('the archive of a temporary pair stays connected through a new pair.secret, and ends with its entry in the profile', async () => {
-  const child = spawn(process.execPath, [MAIN, 'pair', '--temporary', '--archive', '--verbose']);
-  const pair = new ServerUnderTest('primary', child);
-  onTestFinished(async () => {
-    pair.kill('SIGTERM');
-    await pair.ended;
-  });
-  const { profile, archive } = JSON.parse(await pair.line(/^\{"urls"/));
-  const env = {
-    ...process.env,
-    LOCKSTEP_PROFILE: profile,
-    LOCKSTEP_HOME: profile,
-    LOCKSTEP_ARCHIVE_DIRECTORY: archive,
-  };
-  const run = async (line: string) =>
-    (await promisify(execFile)(process.execPath, [MAIN, ...line.split(' ')], { env })).stdout;
-  const completeAt = async (): Promise<number> => (await readTimelines(archive))[0].facts.complete.at;
+test(
+  'the archive of a temporary pair stays connected through a new pair.secret, and ends with its entry in the profile',
+  { tags: ['long'] },
+  async () => {
+    const child = spawn(process.execPath, [MAIN, 'pair', '--temporary', '--archive', '--verbose']);
+    const pair = new ServerUnderTest('primary', child);
+    onTestFinished(async () => {
+      pair.kill('SIGTERM');
+      await pair.ended;
+    });
+    const { profile, archive } = JSON.parse(await pair.line(/^\{"urls"/));
+    const env = {
+      ...process.env,
+      LOCKSTEP_PROFILE: profile,
+      LOCKSTEP_HOME: profile,
+      LOCKSTEP_ARCHIVE_DIRECTORY: archive,
+    };
+    const run = async (line: string) =>
+      (await promisify(execFile)(process.execPath, [MAIN, ...line.split(' ')], { env })).stdout;
+    const completeAt = async (): Promise<number> => (await readTimelines(archive))[0].facts.complete.at;
 
-  await run('apply --on primary --yes --new-secret');
-  await run('pub state on --retain --qos 1');
-  await expect.poll(completeAt).toBeGreaterThan(Date.now());
-  expect(pair.lines.join('\n')).not.toContain('does not accept');
-  expect(await run(`archive backup --output ${profile}/all.backup`)).toContain('of timeline 1, from');
+    await run('apply --on primary --yes --new-secret');
+    await run('pub state on --retain --qos 1');
+    await expect.poll(completeAt).toBeGreaterThan(Date.now());
+    expect(pair.lines.join('\n')).not.toContain('does not accept');
+    expect(await run(`archive backup --output ${profile}/all.backup`)).toContain('of timeline 1, from');
 
-  const file = join(profile, 'primary/peer.yaml');
-  const { archives, ...rest } = parse(await readFile(file, 'utf8'));
-  expect(await run('profiles show primary')).not.toContain(archives.local.secret);
-  await writeFile(file, stringify(rest));
-  await run('apply --on primary --yes');
-  await pair.line(/does not accept this archive's key/);
-});
+    const file = join(profile, 'primary/peer.yaml');
+    const { archives, ...rest } = parse(await readFile(file, 'utf8'));
+    expect(await run('profiles show primary')).not.toContain(archives.local.secret);
+    await writeFile(file, stringify(rest));
+    await run('apply --on primary --yes');
+    await pair.line(/does not accept this archive's key/);
+  },
+);
 
 test('a standby with the last release applies entries with a trail to the same state', async ({ skip }) => {
   const main = (await releasedProgram(LAST_RELEASE)) ?? skip();

@@ -2,7 +2,7 @@
  * The whole migration with Debian's ActiveMQ: import, rehearsal, the move through a kill, and the way back. Source:
  * docs/setup/from-activemq.md.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';

@@ -119,82 +119,90 @@ for (const { old, level, patterns, tags } of CASES)
     },
   );
 
-test('the key that holds the upgrade stays on its server, and retired names get their warning after the step', async ({
-  skip,
-}) => {
-  const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
-  const { pair, text, run, apply, differences } = await mixedPair(main, 'primary', 'compatibilityLevel: 0\n');
-  const restart = async (name: ServerName): Promise<void> => {
-    pair.server(name).kill('SIGTERM');
-    await pair.server(name).ended;
-    pair.hosts[name] = { ...pair.hosts[name], main: pair.hosts.secondary.main };
-    pair.start(name);
-    await pair.waitUntilProtected();
-  };
-  const hold = '  keepCompatibleWith: 0.8.0\n';
-  expect(await apply('secondary', 'store:\n', `store:\n${hold}`)).not.toContain('copy');
-  await run('apply', 'primary', '--yes', '--overwrite');
-  for (const server of SERVERS) expect(await text(server, 'primary')).not.toContain(hold);
-
-  await apply('secondary', 'admin: #', 'admin:\n  previews: show\n  #');
-  await restart('primary');
-  await expect.poll(differences).toEqual([['admin.previews'], ['admin.previews']]);
-  expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*obsolete)[^]*affects you/);
-  expect(pair.transcript()).not.toContain('LS_PROFILE_RETIRED');
-
-  await apply('secondary', hold, '');
-  for (const name of SERVERS) await pair.server(name).line(/compatibilityLevel is obsolete/);
-  expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*affects you)[^]*obsolete/);
-});
-
-test('a change has a preview while this release is active, and otherwise says why it has none', async ({
-  skip,
-}) => {
-  const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
-  const { pair, run, apply } = await mixedPair(main, 'primary', 'mqtt: { qosMax: 2 }\n');
-  const [last, current] = [pair.hosts.primary, pair.hosts.secondary];
-  const NONE = /no preview .*, because the (active server|primary) still runs 0.8.0/;
-  for (const active of ['primary', 'secondary'] as const) {
-    if ((await pair.waitUntilProtected()).active !== active) await run('switchover', otherServer(active));
-    await pair.waitUntilProtected();
-    const client = connect(pair, { clientId: 'pump' });
-    await connected(client);
-    await client.publishAsync('plant/a', 'x', { qos: 2 });
-    const preview = active === 'primary' ? NONE : /1 connected client will .*: "pump"/;
-    expect(await apply('secondary', 'qosMax: 2', 'qosMax: 1')).toMatch(preview);
-    await apply('secondary', 'qosMax: 1', 'qosMax: 2');
-    const set = async (on: ServerName, key: string, value: string) => {
-      const hashOf = async (name: ServerName) => (await pair.client(name).get('/profile')).hash;
-      const hashes = { primary: await hashOf('primary'), secondary: await hashOf('secondary') };
-      return pair.client(on).post('/profile', { changes: [{ on, key, value }], hashes, isTrial: true });
+test(
+  'the key that holds the upgrade stays on its server, and retired names get their warning after the step',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+    const { pair, text, run, apply, differences } = await mixedPair(
+      main,
+      'primary',
+      'compatibilityLevel: 0\n',
+    );
+    const restart = async (name: ServerName): Promise<void> => {
+      pair.server(name).kill('SIGTERM');
+      await pair.server(name).ended;
+      pair.hosts[name] = { ...pair.hosts[name], main: pair.hosts.secondary.main };
+      pair.start(name);
+      await pair.waitUntilProtected();
     };
-    expect(await set('secondary', 'mqtt.qosMax', '1')).toMatchObject({
-      warnings: [expect.stringMatching(preview)],
-    });
-    expect(await set('secondary', 'mqtt.connectionRushTime', '1')).toMatchObject({ warnings: [] });
-    // The command of the last release prints what the active server has found.
-    const ofLast = await apply('primary', 'qosMax: 2', 'qosMax: 1');
-    expect(ofLast.includes('"pump"')).toBe(active === 'secondary');
-    pair.hosts.primary = { ...last, main: current.main };
-    expect(await apply('primary', 'qosMax: 1', 'qosMax: 2')).toMatch(NONE);
-    for (const on of SERVERS) {
-      const rule = ['allow', '*', 'both', 'news/#'];
-      const added = await run('rule add --on', on, ...rule);
-      expect(added).toMatch(preview);
-      expect(added).toContain('only rule');
-      await run('rule remove --on', on, ...rule, '--open');
+    const hold = '  keepCompatibleWith: 0.8.0\n';
+    expect(await apply('secondary', 'store:\n', `store:\n${hold}`)).not.toContain('copy');
+    await run('apply', 'primary', '--yes', '--overwrite');
+    for (const server of SERVERS) expect(await text(server, 'primary')).not.toContain(hold);
+
+    await apply('secondary', 'admin: #', 'admin:\n  previews: show\n  #');
+    await restart('primary');
+    await expect.poll(differences).toEqual([['admin.previews'], ['admin.previews']]);
+    expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*obsolete)[^]*affects you/);
+    expect(pair.transcript()).not.toContain('LS_PROFILE_RETIRED');
+
+    await apply('secondary', hold, '');
+    for (const name of SERVERS) await pair.server(name).line(/compatibilityLevel is obsolete/);
+    expect(await run('doctor --quick --on', 'primary')).toMatch(/^(?![^]*affects you)[^]*obsolete/);
+  },
+);
+
+test(
+  'a change has a preview while this release is active, and otherwise says why it has none',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const main = (await releasedProgram(LAST_RELEASE)) ?? skip();
+    const { pair, run, apply } = await mixedPair(main, 'primary', 'mqtt: { qosMax: 2 }\n');
+    const [last, current] = [pair.hosts.primary, pair.hosts.secondary];
+    const NONE = /no preview .*, because the (active server|primary) still runs 0.8.0/;
+    for (const active of ['primary', 'secondary'] as const) {
+      if ((await pair.waitUntilProtected()).active !== active) await run('switchover', otherServer(active));
+      await pair.waitUntilProtected();
+      const client = connect(pair, { clientId: 'pump' });
+      await connected(client);
+      await client.publishAsync('plant/a', 'x', { qos: 2 });
+      const preview = active === 'primary' ? NONE : /1 connected client will .*: "pump"/;
+      expect(await apply('secondary', 'qosMax: 2', 'qosMax: 1')).toMatch(preview);
+      await apply('secondary', 'qosMax: 1', 'qosMax: 2');
+      const set = async (on: ServerName, key: string, value: string) => {
+        const hashOf = async (name: ServerName) => (await pair.client(name).get('/profile')).hash;
+        const hashes = { primary: await hashOf('primary'), secondary: await hashOf('secondary') };
+        return pair.client(on).post('/profile', { changes: [{ on, key, value }], hashes, isTrial: true });
+      };
+      expect(await set('secondary', 'mqtt.qosMax', '1')).toMatchObject({
+        warnings: [expect.stringMatching(preview)],
+      });
+      expect(await set('secondary', 'mqtt.connectionRushTime', '1')).toMatchObject({ warnings: [] });
+      // The command of the last release prints what the active server has found.
+      const ofLast = await apply('primary', 'qosMax: 2', 'qosMax: 1');
+      expect(ofLast.includes('"pump"')).toBe(active === 'secondary');
+      pair.hosts.primary = { ...last, main: current.main };
+      expect(await apply('primary', 'qosMax: 1', 'qosMax: 2')).toMatch(NONE);
+      for (const on of SERVERS) {
+        const rule = ['allow', '*', 'both', 'news/#'];
+        const added = await run('rule add --on', on, ...rule);
+        expect(added).toMatch(preview);
+        expect(added).toContain('only rule');
+        await run('rule remove --on', on, ...rule, '--open');
+      }
+      pair.hosts.primary = last;
+      const page = await signedIn(pair, 'secondary');
+      const dialog = page.getByRole('dialog');
+      await link(page, 'Access').click();
+      await page.getByRole('button', { name: 'Add a rule' }).click();
+      await dialog.getByLabel('User, or * for everybody').fill('ovens');
+      await dialog.getByLabel('Topic filter').fill('line/#');
+      await page.keyboard.press('Enter');
+      await dialog.getByText(preview).waitFor();
+      await button(dialog, 'Add the rule anyway').waitFor();
+      await page.close();
+      await client.endAsync();
     }
-    pair.hosts.primary = last;
-    const page = await signedIn(pair, 'secondary');
-    const dialog = page.getByRole('dialog');
-    await link(page, 'Access').click();
-    await page.getByRole('button', { name: 'Add a rule' }).click();
-    await dialog.getByLabel('User, or * for everybody').fill('ovens');
-    await dialog.getByLabel('Topic filter').fill('line/#');
-    await page.keyboard.press('Enter');
-    await dialog.getByText(preview).waitFor();
-    await button(dialog, 'Add the rule anyway').waitFor();
-    await page.close();
-    await client.endAsync();
-  }
-});
+  },
+);

@@ -135,57 +135,61 @@ test('a mover that is killed while both brokers have a batch leaves each message
   expect(await site.step('receive', 'orders', { count: 6 })).toEqual(sent);
 });
 
-test("a user with only the site's own names moves them through a failover of each broker, without advisories or counts", async () => {
-  const imported = ['access.queueAdmin=rule', 'access.withoutRules=deny', 'access.jmsxUserId=sender'];
-  const started = await start('none', imported, NARROW_RIGHTS);
-  const { pair, active, site, directory, port } = started;
-  const slave = startBroker(directory, port + 1, 'advisories', { plugins: NARROW_RIGHTS });
-  const request = { directory, hasCertificate: false, environment: {} };
-  const { access, moveFile } = await importActiveMq(join(directory, `${port}.xml`), request);
-  await writeFile(join(directory, 'access.yaml'), accessText(access, []));
-  expect(await pair.run('access add', active, [join(directory, 'access.yaml')])).toMatchObject({ code: 0 });
-  const [activemq, lockstep] = [started.file.activemq, started.file.lockstep].map((one) => ({
-    ...one,
-    ...LOGIN,
-  }));
-  const file = { ...parse(moveFile), activemq, lockstep, queues: ['shop.*'] };
-  const sent = await site.step('send', 'shop.orders', { count: 4_000, show: true });
+test(
+  "a user with only the site's own names moves them through a failover of each broker, without advisories or counts",
+  { tags: ['long'] },
+  async () => {
+    const imported = ['access.queueAdmin=rule', 'access.withoutRules=deny', 'access.jmsxUserId=sender'];
+    const started = await start('none', imported, NARROW_RIGHTS);
+    const { pair, active, site, directory, port } = started;
+    const slave = startBroker(directory, port + 1, 'advisories', { plugins: NARROW_RIGHTS });
+    const request = { directory, hasCertificate: false, environment: {} };
+    const { access, moveFile } = await importActiveMq(join(directory, `${port}.xml`), request);
+    await writeFile(join(directory, 'access.yaml'), accessText(access, []));
+    expect(await pair.run('access add', active, [join(directory, 'access.yaml')])).toMatchObject({ code: 0 });
+    const [activemq, lockstep] = [started.file.activemq, started.file.lockstep].map((one) => ({
+      ...one,
+      ...LOGIN,
+    }));
+    const file = { ...parse(moveFile), activemq, lockstep, queues: ['shop.*'] };
+    const sent = await site.step('send', 'shop.orders', { count: 4_000, show: true });
 
-  expect((await runMove(pair, { activemq, lockstep }, '--dry-run')).output).toMatch(
-    /not authorized to read from: queue:\/\/lockstep\.move\)\. With --receipts/,
-  );
-  const { output: lacking } = await runMove(pair, { ...file, queues: undefined }, '--dry-run');
-  for (const expected of [
-    /the list of queues\n.*read from: topic:\/\/ActiveMQ\.Advisory\.Queue.*\n.*read from: queue:\/\/>.*\n.*under queues/,
-    /the scheduler\n.*write to: topic:\/\/ActiveMQ\.Scheduler\.Management/,
-    /retained MQTT messages.*read from: topic:\/\/>/,
-  ])
-    expect(lacking).toMatch(expected);
+    expect((await runMove(pair, { activemq, lockstep }, '--dry-run')).output).toMatch(
+      /not authorized to read from: queue:\/\/lockstep\.move\)\. With --receipts/,
+    );
+    const { output: lacking } = await runMove(pair, { ...file, queues: undefined }, '--dry-run');
+    for (const expected of [
+      /the list of queues\n.*read from: topic:\/\/ActiveMQ\.Advisory\.Queue.*\n.*read from: queue:\/\/>.*\n.*under queues/,
+      /the scheduler\n.*write to: topic:\/\/ActiveMQ\.Scheduler\.Management/,
+      /retained MQTT messages.*read from: topic:\/\/>/,
+    ])
+      expect(lacking).toMatch(expected);
 
-  const { result } = await startMove(pair, file);
-  const movedAt = async (server: typeof active) =>
-    (await filledQueues(pair, server))['shop.orders']?.[0] ?? 0;
-  await pair.until('a batch', async () => (await movedAt(active)) || null);
-  pair.server(active).kill('SIGKILL');
-  const survivor = otherServer(active);
-  await site.kill();
-  const { code, output } = await result;
-  expect(code, output).toBe(5);
-  expect(output.match(/^not complete.*/gm)).toEqual([
-    "not complete: the comparison with ActiveMQ's own counts",
-  ]);
-  expect(output).toMatch(/^lost the connection to [^]*^Moved 4,000 messages to the pair/m);
-  expect(await runMove(pair, file, '--unchecked')).toEqual({
-    code: 0,
-    output: "Moved 0 messages to the pair. This was not compared with ActiveMQ's own counts.",
-  });
-  const { queues } = await pair.client(survivor).get('/declared-queues', {});
-  expect(queues.map(({ name }) => name)).toEqual(['shop.orders']);
-  await (await slave).step('connect', lockstep.url, LOGIN);
-  expect(await (await slave).step('receive', 'shop.orders', { count: 4_000 })).toEqual(sent);
-});
+    const { result } = await startMove(pair, file);
+    const movedAt = async (server: typeof active) =>
+      (await filledQueues(pair, server))['shop.orders']?.[0] ?? 0;
+    await pair.until('a batch', async () => (await movedAt(active)) || null);
+    pair.server(active).kill('SIGKILL');
+    const survivor = otherServer(active);
+    await site.kill();
+    const { code, output } = await result;
+    expect(code, output).toBe(5);
+    expect(output.match(/^not complete.*/gm)).toEqual([
+      "not complete: the comparison with ActiveMQ's own counts",
+    ]);
+    expect(output).toMatch(/^lost the connection to [^]*^Moved 4,000 messages to the pair/m);
+    expect(await runMove(pair, file, '--unchecked')).toEqual({
+      code: 0,
+      output: "Moved 0 messages to the pair. This was not compared with ActiveMQ's own counts.",
+    });
+    const { queues } = await pair.client(survivor).get('/declared-queues', {});
+    expect(queues.map(({ name }) => name)).toEqual(['shop.orders']);
+    await (await slave).step('connect', lockstep.url, LOGIN);
+    expect(await (await slave).step('receive', 'shop.orders', { count: 4_000 })).toEqual(sent);
+  },
+);
 
-test('what stays behind is named, and the rest moves', async () => {
+test('what stays behind is named, and the rest moves', { tags: ['long'] }, async () => {
   const { pair, active, site, port, file } = await start('jmx', ['amqp.messageSizeMax=100000']);
   const limits = { few: { messagesMax: 3, whenFull: 'dropOldest' }, small: { sizeMax: 20_000 } };
   for (const [name, settings] of Object.entries(limits))

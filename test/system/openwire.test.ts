@@ -100,19 +100,23 @@ for (const { count, tags } of forms(9_000, 100_000))
     },
   );
 
-test('a running client gets the messages that it has consumed again, if a replay gives them new IDs', async () => {
-  const { pair, active, url } = await start([ARCHIVE_SETTING]);
-  const archive = await ArchiveUnderTest.start(pair);
-  const program = java(PROGRAMS, 'replayed', url, '3');
-  await program.waitForLine('sent');
-  await expect.poll(() => leftOn(pair, active)).toEqual([]);
-  await archive.waitUntilCurrent();
-  const target = ['--on', active, ...pair.settings(active).flatMap((set) => ['--set', set])];
-  const replay = (...more: string[]) =>
-    archive.run('replay', 'orders', '--newer-than', '1h', '--yes', ...more, ...target);
-  expect((await replay()).output).toContain('LS_CLI_REPLAY_IDS');
-  expect(await replay('--new-ids')).toMatchObject({ code: 0 });
-  expect(await program.ended, program.stderr).toBe(0);
-  expect(program.lines).toEqual(['sent [0, 1, 2] with 3 IDs', 'replayed [0, 1, 2] with 3 IDs']);
-  await expect.poll(() => leftOn(pair, active)).toEqual([]);
-});
+test(
+  'a running client gets the messages that it has consumed again, if a replay gives them new IDs',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, url } = await start([ARCHIVE_SETTING]);
+    const archive = await ArchiveUnderTest.start(pair);
+    const program = java(PROGRAMS, 'replayed', url, '3');
+    await program.waitForLine('sent');
+    await expect.poll(() => leftOn(pair, active)).toEqual([]);
+    await archive.waitUntilCurrent();
+    const target = ['--on', active, ...pair.settings(active).flatMap((set) => ['--set', set])];
+    const replay = (...more: string[]) =>
+      archive.run('replay', 'orders', '--newer-than', '1h', '--yes', ...more, ...target);
+    expect((await replay()).output).toContain('LS_CLI_REPLAY_IDS');
+    expect(await replay('--new-ids')).toMatchObject({ code: 0 });
+    expect(await program.ended, program.stderr).toBe(0);
+    expect(program.lines).toEqual(['sent [0, 1, 2] with 3 IDs', 'replayed [0, 1, 2] with 3 IDs']);
+    await expect.poll(() => leftOn(pair, active)).toEqual([]);
+  },
+);

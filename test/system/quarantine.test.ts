@@ -149,91 +149,99 @@ test('a restored pair acts on nothing, also after a restart and a takeover, unti
   await expectEqualStores(pair);
 });
 
-test('a damaged note of the restore skips no quarantine, which lists what the arguments of queues will remove', async () => {
-  const first = await listeningPair(['amqp'], []);
-  const connection = await connect(first.urlsOf('amqp')[SERVERS.indexOf(first.active)]);
-  const channel = await connection.on('error', () => undefined).createConfirmChannel();
-  const queues = {
-    short: { messageTtl: BACKUP_MS },
-    long: { messageTtl: 3_600_000 },
-    idle: { expires: 3_600_000 },
-  };
-  for (const [name, options] of Object.entries({ ...queues, auto: { autoDelete: true } })) {
-    await channel.assertQueue(name, options);
-    channel.sendToQueue(name, Buffer.from(name));
-  }
-  await channel.consume('auto', () => undefined);
-  await channel.waitForConfirms();
-  const [file, dueAt] = [join(first.pair.home, 'pair.backup'), Date.now() + queues.short.messageTtl];
-  expect(await first.pair.run('backup --on', first.active, ['--output', file])).toMatchObject({ code: 0 });
-  await kill(first.pair, ...SERVERS);
+test(
+  'a damaged note of the restore skips no quarantine, which lists what the arguments of queues will remove',
+  { tags: ['long'] },
+  async () => {
+    const first = await listeningPair(['amqp'], []);
+    const connection = await connect(first.urlsOf('amqp')[SERVERS.indexOf(first.active)]);
+    const channel = await connection.on('error', () => undefined).createConfirmChannel();
+    const queues = {
+      short: { messageTtl: BACKUP_MS },
+      long: { messageTtl: 3_600_000 },
+      idle: { expires: 3_600_000 },
+    };
+    for (const [name, options] of Object.entries({ ...queues, auto: { autoDelete: true } })) {
+      await channel.assertQueue(name, options);
+      channel.sendToQueue(name, Buffer.from(name));
+    }
+    await channel.consume('auto', () => undefined);
+    await channel.waitForConfirms();
+    const [file, dueAt] = [join(first.pair.home, 'pair.backup'), Date.now() + queues.short.messageTtl];
+    expect(await first.pair.run('backup --on', first.active, ['--output', file])).toMatchObject({ code: 0 });
+    await kill(first.pair, ...SERVERS);
 
-  const pair = await freshPair();
-  expect(await pair.run('restore', 'primary', [file])).toMatchObject({ code: 0 });
-  const note = join(pair.storePath('primary'), 'restored.json');
-  await writeFile(note, (await readFile(note, 'utf8')).replace('"seq":', '"seq":1'));
-  await pair.start('primary').line(/does not serve/);
-  await pair.run('force-active', 'primary', ['--why', 'a rehearsal'], 'secondary is off\n');
-  await pair.until('the time has passed', () => Promise.resolve(Date.now() > dueAt + 1_500 || null));
-  await expect(clientOf(pair, 'primary')).rejects.toThrow(/ECONNREFUSED/);
-  const { output } = await pair.run('quarantine end --on', 'primary');
-  expect(output).toMatch(/Expired.*1 message \("short": 1\)/);
-  expect(output).toMatch(/within a minute: 1 message.*\("auto": 1\)/);
-  expect(output).toMatch(/1 message in queues with x-expires \("idle": 1\)/);
-});
+    const pair = await freshPair();
+    expect(await pair.run('restore', 'primary', [file])).toMatchObject({ code: 0 });
+    const note = join(pair.storePath('primary'), 'restored.json');
+    await writeFile(note, (await readFile(note, 'utf8')).replace('"seq":', '"seq":1'));
+    await pair.start('primary').line(/does not serve/);
+    await pair.run('force-active', 'primary', ['--why', 'a rehearsal'], 'secondary is off\n');
+    await pair.until('the time has passed', () => Promise.resolve(Date.now() > dueAt + 1_500 || null));
+    await expect(clientOf(pair, 'primary')).rejects.toThrow(/ECONNREFUSED/);
+    const { output } = await pair.run('quarantine end --on', 'primary');
+    expect(output).toMatch(/Expired.*1 message \("short": 1\)/);
+    expect(output).toMatch(/within a minute: 1 message.*\("auto": 1\)/);
+    expect(output).toMatch(/1 message in queues with x-expires \("idle": 1\)/);
+  },
+);
 
-test('in a quarantine, operators control forwards and servers, and not even the standby connects to other systems', async () => {
-  const forwards = (url: string): string[] => [
-    `forwards.erp={from: orders, to: "${url}/erp"}`,
-    `forwards.mes={from: orders, to: "${url}/mes"}`,
-  ];
-  const first = await protectedPair([
-    ...forwards('http://127.0.0.1:9'),
-    'forwards.old={from: orders, to: "http://127.0.0.1:9"}',
-  ]);
-  const device = await clientOf(first.pair, first.active);
-  for (const body of ['a', 'b']) await device.publishAsync('orders', body, { qos: 1 });
-  await device.endAsync();
-  const file = join(first.pair.home, 'pair.backup');
-  expect(await first.pair.run('backup --on', first.active, ['--output', file])).toMatchObject({ code: 0 });
-  await kill(first.pair, ...SERVERS);
-
-  const { url, paths, connections } = await production();
-  const pair = await freshPair([
-    ...forwards(url),
-    `triggers.all={on: order, webhook: {url: "${url}/trigger"}}`,
-  ]);
-  expect(await pair.run('restore', 'primary', [file])).toMatchObject({ code: 0 });
-  await startByForce(pair, 'primary', []);
-  const succeed = async (command: string, ...more: string[]): Promise<string> => {
-    const result = await pair.run(command, 'primary', more);
-    expect(result, result.output).toMatchObject({ code: 0 });
-    return result.output;
-  };
-  await succeed('forward pause erp --why repeats --on');
-  await succeed('forward skip mes --count 1 --yes --on');
-  await succeed('forward end old --yes --on');
-  await succeed('switchover --on');
-  await pair.waitUntilProtected();
-  expect((await pair.run('forward list --on', 'primary')).output).toMatch(
-    /erp +paused by.*repeats[^]*mes +off until the quarantine ends/,
-  );
-  await succeed('stop', '--if-safe');
-  await pair.server('primary').ended;
-  pair.start('primary');
-  await pair.waitUntilProtected();
-  await expect(clientOf(pair, 'secondary')).rejects.toThrow(/ECONNREFUSED/);
-  expect(connections()).toBe(0);
-
-  await succeed('quarantine end --yes --on');
-  await expect
-    .poll(async () => (await pair.client('secondary').get('/forwards')).forwards)
-    .toMatchObject([
-      { name: 'erp', state: 'paused', waiting: 2 },
-      { name: 'mes', waiting: 0, sent: 1, aside: 1 },
+test(
+  'in a quarantine, operators control forwards and servers, and not even the standby connects to other systems',
+  { tags: ['long'] },
+  async () => {
+    const forwards = (url: string): string[] => [
+      `forwards.erp={from: orders, to: "${url}/erp"}`,
+      `forwards.mes={from: orders, to: "${url}/mes"}`,
+    ];
+    const first = await protectedPair([
+      ...forwards('http://127.0.0.1:9'),
+      'forwards.old={from: orders, to: "http://127.0.0.1:9"}',
     ]);
-  expect(paths).not.toContain('/erp');
-});
+    const device = await clientOf(first.pair, first.active);
+    for (const body of ['a', 'b']) await device.publishAsync('orders', body, { qos: 1 });
+    await device.endAsync();
+    const file = join(first.pair.home, 'pair.backup');
+    expect(await first.pair.run('backup --on', first.active, ['--output', file])).toMatchObject({ code: 0 });
+    await kill(first.pair, ...SERVERS);
+
+    const { url, paths, connections } = await production();
+    const pair = await freshPair([
+      ...forwards(url),
+      `triggers.all={on: order, webhook: {url: "${url}/trigger"}}`,
+    ]);
+    expect(await pair.run('restore', 'primary', [file])).toMatchObject({ code: 0 });
+    await startByForce(pair, 'primary', []);
+    const succeed = async (command: string, ...more: string[]): Promise<string> => {
+      const result = await pair.run(command, 'primary', more);
+      expect(result, result.output).toMatchObject({ code: 0 });
+      return result.output;
+    };
+    await succeed('forward pause erp --why repeats --on');
+    await succeed('forward skip mes --count 1 --yes --on');
+    await succeed('forward end old --yes --on');
+    await succeed('switchover --on');
+    await pair.waitUntilProtected();
+    expect((await pair.run('forward list --on', 'primary')).output).toMatch(
+      /erp +paused by.*repeats[^]*mes +off until the quarantine ends/,
+    );
+    await succeed('stop', '--if-safe');
+    await pair.server('primary').ended;
+    pair.start('primary');
+    await pair.waitUntilProtected();
+    await expect(clientOf(pair, 'secondary')).rejects.toThrow(/ECONNREFUSED/);
+    expect(connections()).toBe(0);
+
+    await succeed('quarantine end --yes --on');
+    await expect
+      .poll(async () => (await pair.client('secondary').get('/forwards')).forwards)
+      .toMatchObject([
+        { name: 'erp', state: 'paused', waiting: 2 },
+        { name: 'mes', waiting: 0, sent: 1, aside: 1 },
+      ]);
+    expect(paths).not.toContain('/erp');
+  },
+);
 
 test('a store at the same entry as the backup gets the quarantine too, and the last release refuses the restored store', async () => {
   const { pair, active } = await protectedPair();

@@ -91,40 +91,42 @@ test('full sessions, forwards and dead letters leave equal stores, whichever rel
   await expectEqualStores(pair);
 });
 
-test('a shared DLQ.<name> and a shared subscription leave equal stores, whichever release is active', async ({
-  skip,
-}) => {
-  const stage =
-    (await UpgradingPair.create([
-      'queues={ orders: { from: plant }, refunds: { from: plant, deadLetterQueue: DLQ.orders } }',
-      'queueSettings={ "*": { timeToLive: 1 h } }',
-    ])) ?? skip();
-  const { pair } = stage;
-  stage.install('secondary', 'last');
-  await pair.startBoth();
-  for (const name of ['secondary', 'primary'] as const) {
-    if ((await pair.waitUntilProtected()).active !== name) await stage.switchTo(name);
-    const member = connect(pair, { clientId: 'member', clean: false, protocolVersion: 4 });
-    await connected(member);
-    await member.subscribeAsync('$share/workers/plant', { qos: 1 });
-    await member.endAsync();
-    const worker = connect(pair, {
-      protocolVersion: 5,
-      customHandleAcks: (_topic, _payload, _packet, answer) => answer(0x80),
-    });
-    await connected(worker);
-    await worker.subscribeAsync(['$queue/orders', '$queue/refunds'], { qos: 1 });
-    await worker.publishAsync('plant', name, { qos: 1 });
-    const browse = async () => (await pair.run('queue browse refunds --dead-letters --on', name)).output;
-    await expect.poll(browse, { timeout: 60_000 }).toContain(name);
-    await worker.endAsync();
-  }
-  for (const queue of ['orders', 'refunds'])
-    expect((await pair.run(`queue return ${queue} --yes --on`, 'primary')).output).toContain(
-      '2 dead letters returned',
-    );
-  await expectEqualStores(pair);
-});
+test(
+  'a shared DLQ.<name> and a shared subscription leave equal stores, whichever release is active',
+  { tags: ['long'] },
+  async ({ skip }) => {
+    const stage =
+      (await UpgradingPair.create([
+        'queues={ orders: { from: plant }, refunds: { from: plant, deadLetterQueue: DLQ.orders } }',
+        'queueSettings={ "*": { timeToLive: 1 h } }',
+      ])) ?? skip();
+    const { pair } = stage;
+    stage.install('secondary', 'last');
+    await pair.startBoth();
+    for (const name of ['secondary', 'primary'] as const) {
+      if ((await pair.waitUntilProtected()).active !== name) await stage.switchTo(name);
+      const member = connect(pair, { clientId: 'member', clean: false, protocolVersion: 4 });
+      await connected(member);
+      await member.subscribeAsync('$share/workers/plant', { qos: 1 });
+      await member.endAsync();
+      const worker = connect(pair, {
+        protocolVersion: 5,
+        customHandleAcks: (_topic, _payload, _packet, answer) => answer(0x80),
+      });
+      await connected(worker);
+      await worker.subscribeAsync(['$queue/orders', '$queue/refunds'], { qos: 1 });
+      await worker.publishAsync('plant', name, { qos: 1 });
+      const browse = async () => (await pair.run('queue browse refunds --dead-letters --on', name)).output;
+      await expect.poll(browse, { timeout: 60_000 }).toContain(name);
+      await worker.endAsync();
+    }
+    for (const queue of ['orders', 'refunds'])
+      expect((await pair.run(`queue return ${queue} --yes --on`, 'primary')).output).toContain(
+        '2 dead letters returned',
+      );
+    await expectEqualStores(pair);
+  },
+);
 
 /** Kills these servers as soon as the active server has recorded the current format. */
 async function killAtStep(
@@ -197,7 +199,7 @@ for (const format of [1, 7])
 for (const holder of SERVERS)
   test(
     `while the ${holder} holds the last step, the pair can go back under load. \`store upgrade\` ends that`,
-    { tags: holder === 'secondary' ? [] : ['long'] },
+    { tags: ['long'] },
     async ({ skip }) => {
       const stage = (await UpgradingPair.create()) ?? skip();
       const { pair } = stage;

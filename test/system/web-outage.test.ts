@@ -249,61 +249,67 @@ async function readManual(page: Page): Promise<void> {
   await page.setViewportSize({ width: 1280, height: 900 });
 }
 
-test('over HTTPS with two certificates, the manual and the session outlast a failover, and signing out ends the session', async () => {
-  const pair = await freshPair();
-  const addressOf = (name: ServerName): string => `https://127.0.0.1:${pair.ports[name].web}`;
-  for (const name of SERVERS)
-    pair.serverSettings[name].push(
-      `web.address=${addressOf(name)}`,
-      `peer.webAddress=${addressOf(otherServer(name))}`,
+test(
+  'over HTTPS with two certificates, the manual and the session outlast a failover, and signing out ends the session',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const addressOf = (name: ServerName): string => `https://127.0.0.1:${pair.ports[name].web}`;
+    for (const name of SERVERS)
+      pair.serverSettings[name].push(
+        `web.address=${addressOf(name)}`,
+        `peer.webAddress=${addressOf(otherServer(name))}`,
+      );
+    const { active, passive } = await pair.startBoth();
+    expect(await fingerprintAt(pair.ports[active].web)).not.toBe(
+      await fingerprintAt(pair.ports[passive].web),
     );
-  const { active, passive } = await pair.startBoth();
-  expect(await fingerprintAt(pair.ports[active].web)).not.toBe(await fingerprintAt(pair.ports[passive].web));
-  const passOf = (page: Page) => page.evaluate(() => sessionStorage.getItem('lockstep pass'));
-  const statusAt = async (name: ServerName, pass: string | null): Promise<number> =>
-    (await fetch(`${pageAddress(pair, name)}whoami`, { headers: { authorization: `Bearer ${pass}` } }))
-      .status;
-  const signOut = async (page: Page): Promise<void> => {
-    await page.getByRole('button', { name: 'ann' }).click();
-    await page.getByRole('button', { name: 'Sign out' }).click();
-  };
+    const passOf = (page: Page) => page.evaluate(() => sessionStorage.getItem('lockstep pass'));
+    const statusAt = async (name: ServerName, pass: string | null): Promise<number> =>
+      (await fetch(`${pageAddress(pair, name)}whoami`, { headers: { authorization: `Bearer ${pass}` } }))
+        .status;
+    const signOut = async (page: Page): Promise<void> => {
+      await page.getByRole('button', { name: 'ann' }).click();
+      await page.getByRole('button', { name: 'Sign out' }).click();
+    };
 
-  const leaver = await signedIn(pair, passive);
-  const ended = await passOf(leaver);
-  await leaver.locator('.verdict h1', { hasText: 'PROTECTED' }).waitFor();
-  await Promise.all([leaver.waitForResponse('**/sign-out'), signOut(leaver)]);
-  for (const name of SERVERS) expect(await statusAt(name, ended)).toBe(401);
+    const leaver = await signedIn(pair, passive);
+    const ended = await passOf(leaver);
+    await leaver.locator('.verdict h1', { hasText: 'PROTECTED' }).waitFor();
+    await Promise.all([leaver.waitForResponse('**/sign-out'), signOut(leaver)]);
+    for (const name of SERVERS) expect(await statusAt(name, ended)).toBe(401);
 
-  // Its server dies before it has sent the manual.
-  const page = await signedIn(pair, active);
-  await page.route(`${addressOf(active)}/manual*`, (route) => route.abort());
-  await page.reload();
-  await page.getByRole('region', { name: passive }).waitFor();
-  await kill(pair, active);
-  await page.locator('.verdict h1', { hasText: 'ALONE' }).waitFor();
-  await page.locator('.verdict').getByRole('link', { name: 'Read more' }).click();
-  await page.getByRole('heading', { name: 'The standby is down' }).waitFor();
-  await open(page, 'Manual');
-  await readManual(page);
-  expect(await statusAt(passive, ended)).toBe(401);
+    // Its server dies before it has sent the manual.
+    const page = await signedIn(pair, active);
+    await page.route(`${addressOf(active)}/manual*`, (route) => route.abort());
+    await page.reload();
+    await page.getByRole('region', { name: passive }).waitFor();
+    await kill(pair, active);
+    await page.locator('.verdict h1', { hasText: 'ALONE' }).waitFor();
+    await page.locator('.verdict').getByRole('link', { name: 'Read more' }).click();
+    await page.getByRole('heading', { name: 'The standby is down' }).waitFor();
+    await open(page, 'Manual');
+    await readManual(page);
+    expect(await statusAt(passive, ended)).toBe(401);
 
-  const pass = await passOf(page);
-  await open(page, "Continue at that server's address");
-  await page.waitForURL(`${addressOf(passive)}/#manual/mqtt.qosMax`);
-  await page.getByRole('heading', { name: 'mqtt.qosMax' }).waitFor();
-  expect([await passOf(page), await statusAt(passive, pass)]).toEqual([pass, 200]);
+    const pass = await passOf(page);
+    await open(page, "Continue at that server's address");
+    await page.waitForURL(`${addressOf(passive)}/#manual/mqtt.qosMax`);
+    await page.getByRole('heading', { name: 'mqtt.qosMax' }).waitFor();
+    expect([await passOf(page), await statusAt(passive, pass)]).toEqual([pass, 200]);
 
-  await open(page, 'Now');
-  await kill(pair, passive);
-  await open(page, 'Manual');
-  await page.getByRole('searchbox').fill('both servers down');
-  await open(page, 'Emergency: no server is active');
-  await page.getByRole('heading', { name: 'Why a server waits' }).waitFor();
-  await signOut(page);
-  await page.getByText('no server has confirmed it yet').waitFor();
-  await pair.startBoth();
-  await page.getByText('no server has confirmed it yet').waitFor({ state: 'detached' });
-  // One server may have confirmed it before the two were connected.
-  for (const name of SERVERS)
-    for (const one of [ended, pass]) await expect.poll(() => statusAt(name, one)).toBe(401);
-});
+    await open(page, 'Now');
+    await kill(pair, passive);
+    await open(page, 'Manual');
+    await page.getByRole('searchbox').fill('both servers down');
+    await open(page, 'Emergency: no server is active');
+    await page.getByRole('heading', { name: 'Why a server waits' }).waitFor();
+    await signOut(page);
+    await page.getByText('no server has confirmed it yet').waitFor();
+    await pair.startBoth();
+    await page.getByText('no server has confirmed it yet').waitFor({ state: 'detached' });
+    // One server may have confirmed it before the two were connected.
+    for (const name of SERVERS)
+      for (const one of [ended, pass]) await expect.poll(() => statusAt(name, one)).toBe(401);
+  },
+);

@@ -2,7 +2,7 @@
  * The web console behind nginx and HAProxy, with exactly the lines of the manual, and at IPv6 addresses: signing in,
  * settings, and failovers. Source: docs/operate/web-console.md.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 /**
  * What people complain about in the consoles of other brokers and databases, tried in a real browser.
  *
- * @module-tag integration
+ * @module-tag long
  */
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Page } from 'playwright-core';

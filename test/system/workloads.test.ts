@@ -14,14 +14,19 @@ import { expectEqualStores } from './stores/open.ts';
 
 /** Transactions with a takeover; large messages for slow readers, with TLS; large uploads; one message for 100 slow readers. */
 const SEEDS = [3, 10, 28, 117];
+const SHORT_SEEDS = [3, 117];
 
 for (const workload of SEEDS.map(drawWorkload))
-  test.runIf(canMount)(`no server ends, and every message arrives: ${workloadText(workload)}`, async () => {
-    const pair = await LimitedPair.start({ memoryMib: 512, sets: [] });
-    onTestFinished(() => pair.close());
-    const { failure, log } = await runWorkload(workload, pair);
-    expect(failure, log).toBeNull();
-  });
+  test.runIf(canMount)(
+    `no server ends, and every message arrives: ${workloadText(workload)}`,
+    { tags: SHORT_SEEDS.includes(workload.seed) ? [] : ['long'] },
+    async () => {
+      const pair = await LimitedPair.start({ memoryMib: 512, sets: [] });
+      onTestFinished(() => pair.close());
+      const { failure, log } = await runWorkload(workload, pair);
+      expect(failure, log).toBeNull();
+    },
+  );
 
 test.runIf(process.platform === 'linux')('the allocator can be told to return freed memory', () =>
   expect(platform.allocator()).not.toBeNull(),
@@ -43,7 +48,7 @@ for (const old of ['primary', 'secondary'] as const)
   for (const workload of CASES.map((one) => ({ ...USUAL, ...one })))
     test.runIf(canMount)(
       `the stores are equal if the ${old} has the last release: ${workloadText(workload)}`,
-      { tags: old === 'primary' ? [] : ['long'] },
+      { tags: old === 'primary' && workload.holds ? [] : ['long'] },
       async ({ skip }) => {
         const program = (await releasedProgram(LAST_RELEASE)) ?? skip();
         const pair = await LimitedPair.start({
