@@ -193,7 +193,6 @@ test(
       .poll(() => readProgress(archive.directory))
       .toMatchObject({ servers, heardAt, stopped: expect.stringContaining('another pair') });
   },
-  300_000,
 );
 
 test(
