@@ -14,9 +14,11 @@ const VALUES_PER_SEARCH = 100;
 /** Results that a working server gives: limits, a referral, a missing or invalid base, no permission. */
 const UNREADABLE = [1, 3, 4, 10, 11, 32, 34, 48, 50, 53];
 const TOO_MANY = [4, 11];
-const IS_DYNAMIC = '(|(memberURL=*)(labeledURI=*))';
+/** An account may have its home page in `labeledURI`. */
+const IS_DYNAMIC = '(|(memberURL=*)(&(labeledURI=*)(!(objectClass=person))(!(objectClass=posixAccount))))';
 const HAS_MEMBERS = '(member=*)(uniqueMember=*)(memberUid=*)';
-const IS_GROUP = `(|${HAS_MEMBERS}(objectClass=group)(objectClass=posixGroup))`;
+/** In OpenLDAP 2.5.21, `(member=*)` does not match a dynamic group. */
+const IS_GROUP = `(|${HAS_MEMBERS}${IS_DYNAMIC}(objectClass=group)(objectClass=posixGroup))`;
 
 type Values = NonNullable<Search['anyOf']>;
 

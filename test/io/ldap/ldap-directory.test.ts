@@ -157,6 +157,20 @@ describe.skipIf(!hasSlapd)('with slapd', () => {
     },
   );
 
+  test('a dynamic group may have its URL in labeledURI, but an account with a home page is no group', async () => {
+    const slapd = await Slapd.create({
+      lines: ['overlay dynlist', 'dynlist-attrset organizationalRole labeledURI member'],
+    });
+    await slapd.addUser('eve', { gidNumber: '7', labeledURI: 'https://eve.example' });
+    await slapd.add(groupDn('dynamic'), {
+      objectClass: ['organizationalRole', 'labeledURIObject'],
+      labeledURI: `ldap:///ou=people,${BASE}??sub?(uid=eve)`,
+    });
+    expect(await open(slapd).find('eve')).toMatchObject({
+      entry: { groups: [], denyOnlyGroups: [groupDn('dynamic')] },
+    });
+  });
+
   test('a hidden group outside groupBase refuses the login only if a denial could apply', async () => {
     const slapd = await Slapd.create({
       lines: [`access to dn.base="cn=outside,${BASE}" by * none`, 'overlay memberof'],
