@@ -24,6 +24,8 @@ export type Group = Readonly<{
   /** Files of tests, or commands. */
   files: readonly string[];
   lacks: readonly Lack[];
+  /** `background`: the following groups don't wait for it. */
+  runs?: 'background';
   /** Records a result for each file. */
   run: (files: readonly string[], recording: Recording) => Promise<boolean>;
 }>;
@@ -56,13 +58,20 @@ export async function runGroups(
       `${wanted.length - due.length} of ${wanted.length} files have passed already. --again repeats them.`,
     );
   const failures: string[] = [];
+  const running: Promise<void>[] = [];
   for (const group of choice.summary ? [] : groups) {
     const files = due.filter(({ owner }) => owner === group).map(({ file }) => file);
     if (files.length === 0 || !canRun(group)) continue;
-    // A group that can't start must not end a run of hours.
-    const outcome = await group.run(files, { path, group: group.name, commit }).catch(errorText);
-    if (outcome !== true) failures.push(`${group.name} has failed${outcome === false ? '' : `: ${outcome}`}`);
+    const run = async (): Promise<void> => {
+      // A group that can't start must not end a run of hours.
+      const outcome = await group.run(files, { path, group: group.name, commit }).catch(errorText);
+      if (outcome !== true)
+        failures.push(`${group.name} has failed${outcome === false ? '' : `: ${outcome}`}`);
+    };
+    if (group.runs === 'background') running.push(run());
+    else await run();
   }
+  await Promise.all(running);
   const results = readResults(path, commits);
   const lacks = groups.flatMap(({ name, lacks: all }) => all.map((lack) => lackText(name, lack)));
   console.log(

@@ -9,7 +9,7 @@ import { commandGroup, type Part } from './release.ts';
 
 /** The files whose long tests the release check runs, by its part. The search runs the other long tests. */
 export const LONG_FILES = {
-  releases: ['system/upgrade', 'system/stores', 'verify/simulator/mixed-pair'],
+  releases: ['system/upgrade', 'system/stores'],
   exploration: ['system/exploration'],
   packages: ['system/packages', 'long/arm64', 'long/windows'],
 } as const;
@@ -44,9 +44,10 @@ export function releaseParts(): Part[] {
     part('tests', testGroup('standard')),
     part('tests', testGroup('slow')),
     longTests('releases', lacksForSuite('integration')),
-    longTests('exploration', []),
     command('packages', 'npm run package', lacksOfPackages),
     longTests('packages', [...lacksForSuite('long'), ...lacksOfPackages]),
-    command('soak', 'npm run soak -- --minutes 30'),
+    // Each needs one core.
+    { ...command('soak', 'npm run soak -- --minutes 30'), runs: 'background' },
+    longTests('exploration', []),
   ];
 }

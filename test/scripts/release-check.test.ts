@@ -1,6 +1,9 @@
 /** The logic of `npm run test:release`, with invented parts. */
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
+import { NODE_VERSION } from '../../scripts/package/node.ts';
 import { runGroups, type Lack } from '../../scripts/test/groups.ts';
 import { chosenBy, commandGroup, type Part } from '../../scripts/test/release.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
@@ -37,6 +40,19 @@ test('it continues after a failure, and repeats only what has not passed', async
   expect((await check()).ran).toEqual(['false']);
   expect(await check(['b'])).toMatchObject({ hasPassed: true, ran: [] });
   expect(await check(['b'], 'c2')).toMatchObject({ hasPassed: true, ran: ['true 2', 'true 3'] });
+});
+
+test('a part in the background runs beside the next one, and its failure counts', async () => {
+  const next = Promise.withResolvers<void>();
+  const check = await checkOf([
+    { ...part('soak', ['true 1']), runs: 'background', run: () => next.promise.then(() => pause(1, false)) },
+    { ...part('next', ['true 2']), run: () => (next.resolve(), Promise.resolve(true)) },
+  ]);
+  expect(await check()).toMatchObject({ hasPassed: false, end: expect.stringMatching(/\nsoak has failed$/) });
+});
+
+test('the oldest Node that package.json allows is that of the packages, so the check tests both', () => {
+  expect(manifest.engines.node).toBe(`^${NODE_VERSION}`);
 });
 
 test("what the machine lacks is listed and fails nothing, but a part that can't start fails", async () => {
