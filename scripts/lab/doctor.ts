@@ -122,6 +122,9 @@ export class DoctorPart {
     this.#sets = [
       'store.path=/data/store',
       'lock.file=/share/doctor/lock.lck',
+      // With these, doctor has no advice on the clients.
+      'access.anonymous=deny',
+      'amqp.topicNames=activemq',
       ...(deps.share === 'smb' ? ['lock.freeAfter=12000'] : []),
     ];
   }
