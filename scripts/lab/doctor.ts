@@ -95,12 +95,14 @@ const OLD_CASES: readonly Case[] = [
 
 /** For commands that take some seconds on an idle host. */
 const SLOW_MS = 300_000;
-/** A server may still use the share for a moment after it has logged its stop. */
-const UNMOUNT = 'until umount /share; do sleep 1; done';
+/** A program may still use the share for a moment after it was stopped. */
+const UNMOUNT = 'while mountpoint -q /share; do umount /share || sleep 1; done';
 
-/** Emulated machines, disks and shares are slow, so these findings are correct there. */
+/** Emulated machines, disks, lines and shares are slow, so these findings are correct there. */
 const isOfLab = ({ text }: ServerFinding): boolean =>
-  /stores 4 KiB in|is released .* after its holder dies|^Can't (test|measure) .* too busy/.test(text);
+  /stores 4 KiB in|has a round trip of|is released .* after its holder dies|^Can't (test|measure) .* too busy/.test(
+    text,
+  );
 
 export type DoctorDeps = Readonly<{
   share: ShareName;
@@ -170,7 +172,7 @@ export class DoctorPart {
     const { server, pair } = this.#deps;
     const { primary } = pair.machines;
     for (const { options, sets = [], done, says } of cases) {
-      await primary.run('umount /share');
+      await primary.runOrThrow(UNMOUNT, SLOW_MS);
       await primary.runOrThrow(server.mount(options), SLOW_MS);
       if (done !== undefined) await primary.runOrThrow(done[0]);
       const what = [options ?? server.mountOptions, ...sets, ...(done ?? []).slice(0, 1)].join('; ');

@@ -61,6 +61,9 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
     isRight: hasRead <= 1,
   });
   reader.heal();
+  // The next part of the lab also needs a mount that works again.
+  const ms = await until(reader, '/tmp/looks', '6', PROGRAM_MS);
+  found.push({ what: 'a machine that is back sees the block that it has missed', ms, isRight: ms !== null });
   await reader.runOrThrow('kill $(cat /tmp/looks.pid)');
   return found;
 }

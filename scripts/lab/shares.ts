@@ -149,7 +149,7 @@ class Lab {
       console.error(failure);
       for (const machine of all) {
         const { output } = await machine
-          .run('tail -n 40 /tmp/console', 5_000)
+          .run('dmesg | tail -n 20; tail -n 40 /tmp/console', 5_000)
           .catch(() => ({ output: 'no answer' }));
         console.error(`--- ${machine.name}\n${output}`);
       }
