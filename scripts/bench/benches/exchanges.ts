@@ -62,9 +62,11 @@ export const exchanges: Bench = {
       );
       const killFirst = (): Promise<Sample> =>
         peer.run('start').then(() => gapAfter(ports, () => peer.run('kill')));
-      if (ports.length > 1) return session.alternate([{ name: `kill -9, ${peer.name}`, measure: killFirst }]);
-      for (const type of ['quorum', 'classic'] as const)
-        await session.warmedUp(points(session, peer, type, `, ${peer.name} ${type}`));
+      await session.warmedUp(points(session, peer, 'quorum', `, ${peer.name} quorum`));
+      // A classic queue has only one copy, also in a cluster.
+      await (ports.length > 1
+        ? session.alternate([{ name: `kill -9, ${peer.name}`, measure: killFirst }])
+        : session.warmedUp(points(session, peer, 'classic', `, ${peer.name} classic`)));
     });
   },
 };
