@@ -24,8 +24,8 @@ export type Group = Readonly<{
   /** Files of tests, or commands. */
   files: readonly string[];
   lacks: readonly Lack[];
-  /** `background`: the following groups don't wait for it. */
-  runs?: 'background';
+  /** The following groups don't wait for it. */
+  isBackground?: boolean;
   /** Records a result for each file. */
   run: (files: readonly string[], recording: Recording) => Promise<boolean>;
 }>;
@@ -68,7 +68,7 @@ export async function runGroups(
       if (outcome !== true)
         failures.push(`${group.name} has failed${outcome === false ? '' : `: ${outcome}`}`);
     };
-    if (group.runs === 'background') running.push(run());
+    if (group.isBackground === true) running.push(run());
     else await run();
   }
   await Promise.all(running);

@@ -46,8 +46,8 @@ export function releaseParts(): Part[] {
     longTests('releases', lacksForSuite('integration')),
     command('packages', 'npm run package', lacksOfPackages),
     longTests('packages', [...lacksForSuite('long'), ...lacksOfPackages]),
-    // Each needs one core.
-    { ...command('soak', 'npm run soak -- --minutes 30'), runs: 'background' },
+    // The soak and the exploration each need one core.
+    { ...command('soak', 'npm run soak -- --minutes 30'), isBackground: true },
     longTests('exploration', []),
   ];
 }

@@ -45,7 +45,7 @@ test('it continues after a failure, and repeats only what has not passed', async
 test('a part in the background runs beside the next one, and its failure counts', async () => {
   const next = Promise.withResolvers<null>();
   const check = await checkOf([
-    { ...part('soak', ['true 1']), runs: 'background', run: () => next.promise.then(() => pause(1, false)) },
+    { ...part('soak', ['true 1']), isBackground: true, run: () => next.promise.then(() => pause(1, false)) },
     { ...part('next', ['true 2']), run: () => (next.resolve(null), Promise.resolve(true)) },
   ]);
   expect(await check()).toMatchObject({ hasPassed: false, end: expect.stringMatching(/\nsoak has failed$/) });
