@@ -30,7 +30,7 @@ test.each(made)(
   },
 );
 
-test('every option is in the manual and in `lockstep options`, with a meaning', () => {
+test('every option is in the manual and in `lockstep options`, with a meaning', { tags: ['slow'] }, () => {
   for (const { key, option } of profileKeys().filter((one) => !isRetiredKey(one.key))) {
     expect(option.meaning).toMatch(/\S.*\.$/s);
     expect(optionsManual()).toContain(`| \`${key}\` |`);

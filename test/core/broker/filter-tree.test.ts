@@ -198,7 +198,7 @@ test('filters and addresses of 30,000 levels do no harm', () => {
   expect(tree.nodes).toBe(1);
 });
 
-test('filters within filters, 12,000 deep, do no harm', () => {
+test('filters within filters, 12,000 deep, do no harm', { tags: ['slow'] }, () => {
   const depth = 12_000;
   const tree = new FilterTree<number, null>();
   const filterOf = (levels: number): string => `${'/'.repeat(levels)}#`;

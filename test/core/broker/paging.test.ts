@@ -107,57 +107,61 @@ for (const { count, tags } of forms(30, 100))
     },
   );
 
-test('nothing stays stored when everything is settled, cleared and ended, however it was paged', async () => {
-  await fc.assert(
-    fc.property(sizes, steps, fc.boolean(), (of, all, endsAtOnce) => {
-      const paged = new PagedServer(of);
-      paged.commit([
-        open('a'),
-        open('b', { queue: capacityFor(20) }),
-        subscribe('a', '#', 2),
-        subscribe('b', 'x'),
-      ]);
-      for (const step of all) {
-        if (typeof step === 'string') paged.happens(step);
-        else paged.commit(step);
-      }
-      const addresses = ['x', 'x/y', 'z', '$s', '$queue/q'];
-      paged.commit(addresses.map((address) => publish(address, '', { qos: 0, isRetained: true })));
-      if (!endsAtOnce) {
-        paged.commit(CLIENTS.map((clientId) => ({ type: 'unsubscribe', clientId, filters: GROUPS })));
-        paged.commit([...paged.committer.broker.sessions()].map(settledWhole));
-        paged.commit(endQueues(paged.committer.broker));
-        // Keys of removed groups.
+test(
+  'nothing stays stored when everything is settled, cleared and ended, however it was paged',
+  { tags: ['slow'] },
+  async () => {
+    await fc.assert(
+      fc.property(sizes, steps, fc.boolean(), (of, all, endsAtOnce) => {
+        const paged = new PagedServer(of);
+        paged.commit([
+          open('a'),
+          open('b', { queue: capacityFor(20) }),
+          subscribe('a', '#', 2),
+          subscribe('b', 'x'),
+        ]);
+        for (const step of all) {
+          if (typeof step === 'string') paged.happens(step);
+          else paged.commit(step);
+        }
+        const addresses = ['x', 'x/y', 'z', '$s', '$queue/q'];
+        paged.commit(addresses.map((address) => publish(address, '', { qos: 0, isRetained: true })));
+        if (!endsAtOnce) {
+          paged.commit(CLIENTS.map((clientId) => ({ type: 'unsubscribe', clientId, filters: GROUPS })));
+          paged.commit([...paged.committer.broker.sessions()].map(settledWhole));
+          paged.commit(endQueues(paged.committer.broker));
+          // Keys of removed groups.
+          paged.commit([{ type: 'claimed', at: 0 }]);
+          paged.finish();
+          paged.checkpoint();
+          paged.tidy();
+          const { bodies, pages } = { bodies: [1, 10], pages: 4 };
+          for (const { key } of paged.store.entries()) expect([...bodies, pages]).not.toContain(key[0]);
+          expect(paged.committer.broker.stats()).toMatchObject({ queuedMessages: 0, queuedMemoryBytes: 0 });
+        }
+        paged.commit(CLIENTS.map((clientId) => openLocally(clientId)));
         paged.commit([{ type: 'claimed', at: 0 }]);
+        paged.commit(CLIENTS.map((clientId) => ({ type: 'dropWill', clientId })));
+        paged.commit(endQueues(paged.committer.broker));
         paged.finish();
         paged.checkpoint();
         paged.tidy();
-        const { bodies, pages } = { bodies: [1, 10], pages: 4 };
-        for (const { key } of paged.store.entries()) expect([...bodies, pages]).not.toContain(key[0]);
-        expect(paged.committer.broker.stats()).toMatchObject({ queuedMessages: 0, queuedMemoryBytes: 0 });
-      }
-      paged.commit(CLIENTS.map((clientId) => openLocally(clientId)));
-      paged.commit([{ type: 'claimed', at: 0 }]);
-      paged.commit(CLIENTS.map((clientId) => ({ type: 'dropWill', clientId })));
-      paged.commit(endQueues(paged.committer.broker));
-      paged.finish();
-      paged.checkpoint();
-      paged.tidy();
-      // Duplicate IDs and XA branches outlive their messages, and exchanges their queues.
-      const kept: number[] = [
-        KINDS.time,
-        KINDS.duplicateId,
-        KINDS.branch,
-        KINDS.exchange,
-        KINDS.binding,
-        ...Object.values(ACCESS_KINDS),
-      ];
-      expect(paged.store.entries().filter(({ key }) => !kept.includes(key[0] ?? 0))).toEqual([]);
-      expect(paged.committer.broker.stats().queuedMemoryBytes).toBe(0);
-    }),
-    { numRuns: 100 },
-  );
-});
+        // Duplicate IDs and XA branches outlive their messages, and exchanges their queues.
+        const kept: number[] = [
+          KINDS.time,
+          KINDS.duplicateId,
+          KINDS.branch,
+          KINDS.exchange,
+          KINDS.binding,
+          ...Object.values(ACCESS_KINDS),
+        ];
+        expect(paged.store.entries().filter(({ key }) => !kept.includes(key[0] ?? 0))).toEqual([]);
+        expect(paged.committer.broker.stats().queuedMemoryBytes).toBe(0);
+      }),
+      { numRuns: 100 },
+    );
+  },
+);
 
 /** Kinds of keys (see checkpoint/keys.ts). */
 const [MESSAGE, PAGE, HOLDERS] = [1, 4, 10] as const;

@@ -99,32 +99,36 @@ test('subscriptions have the same order on both servers, whatever other subscrip
 /** A server knows only about its own subscribers. */
 const shared = (outcome: OpOutcome): unknown => (outcome.type === 'published' ? outcome.type : outcome);
 
-test('a state loaded from what checkpoints stored is the state, and goes on as the other does (PROTOCOL.md §1)', async () => {
-  await fc.assert(
-    fc.property(batches, batches, fc.array(fc.boolean()), (before, after, moments) => {
-      const first = new Committer();
-      const store = new MemoryStore();
-      before.forEach((ops, n) => {
-        first.commit(...ops);
-        if (moments[n] === true) store.take(first.broker.changes());
-      });
-      store.take(first.broker.changes());
-      const loaded = new Broker();
-      loaded.load(store);
-      expect(loaded.digest()).toBe(first.broker.digest());
-      expect(loaded.changes()).toEqual([]);
+test(
+  'a state loaded from what checkpoints stored is the state, and goes on as the other does (PROTOCOL.md §1)',
+  { tags: ['slow'] },
+  async () => {
+    await fc.assert(
+      fc.property(batches, batches, fc.array(fc.boolean()), (before, after, moments) => {
+        const first = new Committer();
+        const store = new MemoryStore();
+        before.forEach((ops, n) => {
+          first.commit(...ops);
+          if (moments[n] === true) store.take(first.broker.changes());
+        });
+        store.take(first.broker.changes());
+        const loaded = new Broker();
+        loaded.load(store);
+        expect(loaded.digest()).toBe(first.broker.digest());
+        expect(loaded.changes()).toEqual([]);
 
-      const second = new Committer(loaded, first.seq);
-      for (const ops of after) expect(second.commit(...ops)).toEqual(first.commit(...ops));
-      expect(second.broker.digest()).toBe(first.broker.digest());
-      store.take(second.broker.changes());
-      const again = new Broker();
-      again.load(store);
-      expect(again.digest()).toBe(first.broker.digest());
-    }),
-    { numRuns: 300 },
-  );
-});
+        const second = new Committer(loaded, first.seq);
+        for (const ops of after) expect(second.commit(...ops)).toEqual(first.commit(...ops));
+        expect(second.broker.digest()).toBe(first.broker.digest());
+        store.take(second.broker.changes());
+        const again = new Broker();
+        again.load(store);
+        expect(again.digest()).toBe(first.broker.digest());
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
 
 test('different states have different digests', () => {
   const digests = new Set<string>();

@@ -93,7 +93,7 @@ test('addresses and filters of 30,000 levels do no harm', () => {
   expect(tree.nodes).toBe(1);
 });
 
-test('addresses within addresses, 12,000 deep, do no harm', () => {
+test('addresses within addresses, 12,000 deep, do no harm', { tags: ['slow'] }, () => {
   const depth = 12_000;
   const tree = new TopicTree<number>();
   for (let levels = depth; levels > 0; levels--) tree.set('/'.repeat(levels), levels);

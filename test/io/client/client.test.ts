@@ -72,12 +72,16 @@ test.each<[string, Answer]>([
   expect(got).toEqual(['1', '2', '3']);
 });
 
-test('a server that answers pings but acknowledges nothing leads to the timeout', async () => {
-  const slow = await server((packet, ...rest) => packet.cmd !== 'publish' && working()(packet, ...rest));
-  const client = clientOf([slow], 2_000);
-  void publish(client, '1');
-  await expect(client.failed).rejects.toThrow(`${slow.name} sends no acknowledgement`);
-});
+test(
+  'a server that answers pings but acknowledges nothing leads to the timeout',
+  { tags: ['slow'] },
+  async () => {
+    const slow = await server((packet, ...rest) => packet.cmd !== 'publish' && working()(packet, ...rest));
+    const client = clientOf([slow], 2_000);
+    void publish(client, '1');
+    await expect(client.failed).rejects.toThrow(`${slow.name} sends no acknowledgement`);
+  },
+);
 
 test('a lost session is reported and subscribed again, and a second client with the ID ends this one', async () => {
   const lost: boolean[] = [];

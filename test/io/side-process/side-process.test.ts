@@ -75,19 +75,23 @@ test('passwords are hashed there, so that the journal has the threads of the ser
   expect(call.mock.calls.map(([name]) => name)).toEqual(['scrypt', 'pbkdf2']);
 });
 
-test('nobody waits for calls that hang but who made them, and a server that stops gives them up', async () => {
-  const { folder, side } = rig();
-  const calls = Array.from({ length: HANGING }, (_, n) => hanging(folder, `pipe-${n}`));
-  const ends = Promise.allSettled(calls);
-  const file = join(folder, 'file');
-  writeFileSync(file, 'text');
-  expect(await door.readFile(file, 'utf8')).toBe('text');
-  expect(await fs.readFile(file, 'utf8')).toBe('text');
-  side.stopWaiting();
-  expect(new Set((await ends).map(({ status }) => status))).toEqual(new Set(['rejected']));
-  // Returns the last lines of a log.
-  expect(await door.readFile(file, 'utf8')).toBe('text');
-});
+test(
+  'nobody waits for calls that hang but who made them, and a server that stops gives them up',
+  { tags: ['slow'] },
+  async () => {
+    const { folder, side } = rig();
+    const calls = Array.from({ length: HANGING }, (_, n) => hanging(folder, `pipe-${n}`));
+    const ends = Promise.allSettled(calls);
+    const file = join(folder, 'file');
+    writeFileSync(file, 'text');
+    expect(await door.readFile(file, 'utf8')).toBe('text');
+    expect(await fs.readFile(file, 'utf8')).toBe('text');
+    side.stopWaiting();
+    expect(new Set((await ends).map(({ status }) => status))).toEqual(new Set(['rejected']));
+    // Returns the last lines of a log.
+    expect(await door.readFile(file, 'utf8')).toBe('text');
+  },
+);
 
 test('a side process that has ended refuses what it was asked, and the next question has another one', async () => {
   const { folder, side } = rig();

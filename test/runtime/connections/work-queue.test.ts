@@ -66,23 +66,27 @@ test('a burst of one client does not hold up another one, and is answered whole'
   expect(one.received().length / 4 + answered).toBe(5_000);
 });
 
-test('a subscriber is read before a crowd of publishers that sent earlier, and they are read beside its burst', async () => {
-  const server = await busyServer();
-  const subscriber = server.connected('subscriber');
-  subscriber.send(subscribePacket(1, 'a', 1));
-  server.proposals.commit();
-  subscriber.received();
-  const crowd = Array.from({ length: 1_000 }, (_, n) => server.connected(`c${n}`));
-  busy(server.clock);
-  for (const client of crowd) client.send(pingreqs(20));
-  subscriber.send(pingreqs(200_000));
-  let answers = 0;
-  await server.clock.runUntil(() => (answers += subscriber.received().length / 4) > 0, 1);
-  const waiting = crowd.filter((client) => client.received() === '');
-  expect(waiting.length).toBeGreaterThan(500);
-  await server.clock.runUntil(() => crowd.at(-1)?.received() !== '', 1);
-  expect(answers + subscriber.received().length / 4).toBeLessThan(200_000);
-});
+test(
+  'a subscriber is read before a crowd of publishers that sent earlier, and they are read beside its burst',
+  { tags: ['slow'] },
+  async () => {
+    const server = await busyServer();
+    const subscriber = server.connected('subscriber');
+    subscriber.send(subscribePacket(1, 'a', 1));
+    server.proposals.commit();
+    subscriber.received();
+    const crowd = Array.from({ length: 1_000 }, (_, n) => server.connected(`c${n}`));
+    busy(server.clock);
+    for (const client of crowd) client.send(pingreqs(20));
+    subscriber.send(pingreqs(200_000));
+    let answers = 0;
+    await server.clock.runUntil(() => (answers += subscriber.received().length / 4) > 0, 1);
+    const waiting = crowd.filter((client) => client.received() === '');
+    expect(waiting.length).toBeGreaterThan(500);
+    await server.clock.runUntil(() => crowd.at(-1)?.received() !== '', 1);
+    expect(answers + subscriber.received().length / 4).toBeLessThan(200_000);
+  },
+);
 
 test('a client that connects again does not overtake what it sent before, behind a crowd of subscribers', async () => {
   const server = await busyServer();

@@ -234,7 +234,7 @@ test('who came by a certificate before there was a user of that name keeps its m
   expect(operator.server.broker.sessionOf('a1')?.queue.length).toBe(0);
 });
 
-test('a pair takes 100,000 rules, and no more', async () => {
+test('a pair takes 100,000 rules, and no more', { tags: ['slow'] }, async () => {
   const operator = new Operator();
   await operator.open(...Array.from({ length: 99_999 }, (_, n) => rule('*', `site/${n}`)));
   const add = (filter: string): Promise<ResponseOf<'POST /access'>> =>

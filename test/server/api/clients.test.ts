@@ -84,27 +84,31 @@ class Operator {
   }
 }
 
-test('ten thousand sessions come in pages of a hundred, each once, in the order in which they began', async () => {
-  const operator = new Operator();
-  const names = Array.from({ length: 10_000 }, (_, n) => `c${n}`);
-  await operator.found(...names);
-  const looked = operator.looks();
-  const seen: string[] = [];
-  let after: string | null = null;
-  let pages = 0;
-  do {
-    const page: ResponseOf<'GET /clients'> = await operator.done(
-      operator.ordered.request('GET /clients', { ...ALL, after }),
-    );
-    expect(page.clients.length).toBeLessThanOrEqual(100);
-    seen.push(...page.clients.map(({ clientId }) => clientId));
-    after = page.next;
-    pages += 1;
-  } while (after !== null);
-  expect([seen, pages]).toEqual([names, 100]);
-  // Each page reads its own sessions and the next one, wherever it starts.
-  expect(looked()).toBeLessThanOrEqual(101 * 100);
-});
+test(
+  'ten thousand sessions come in pages of a hundred, each once, in the order in which they began',
+  { tags: ['slow'] },
+  async () => {
+    const operator = new Operator();
+    const names = Array.from({ length: 10_000 }, (_, n) => `c${n}`);
+    await operator.found(...names);
+    const looked = operator.looks();
+    const seen: string[] = [];
+    let after: string | null = null;
+    let pages = 0;
+    do {
+      const page: ResponseOf<'GET /clients'> = await operator.done(
+        operator.ordered.request('GET /clients', { ...ALL, after }),
+      );
+      expect(page.clients.length).toBeLessThanOrEqual(100);
+      seen.push(...page.clients.map(({ clientId }) => clientId));
+      after = page.next;
+      pages += 1;
+    } while (after !== null);
+    expect([seen, pages]).toEqual([names, 100]);
+    // Each page reads its own sessions and the next one, wherever it starts.
+    expect(looked()).toBeLessThanOrEqual(101 * 100);
+  },
+);
 
 test('a session tells whose it is, since when nobody uses it, and what waits', async () => {
   const operator = new Operator();

@@ -78,7 +78,7 @@ for (const { count, tags } of forms(1, 10))
 for (const { count, tags } of forms(1, 10))
   test(
     `a queue that an operator creates, changes, purges and deletes accounts for every message, whatever breaks, in ${count} seeds (Ack, Formats)`,
-    { tags },
+    { tags: ['slow', ...tags] },
     () => exercise(count, { hasOperator: true, safetyMs }, ['defineQueue', 'purgeQueue', 'endQueue']),
   );
 
@@ -148,7 +148,7 @@ test('the same seed gives the same run with forwards', { tags: ['slow'] }, async
   expect(twice.hash).toBe(once.hash);
 });
 
-test('the same seed gives the same run, another one another', async () => {
+test('the same seed gives the same run, another one another', { tags: ['slow'] }, async () => {
   const options = { ...optionsFor(1), safetyMs: 4_000, hasJms: true };
   const [once, twice, other] = [
     await simulate(4, options),

@@ -195,17 +195,21 @@ test('a pause that is committed during a change holds for the new settings', asy
   expect([b.published, pair.waiting()]).toEqual([[], 3]);
 });
 
-test('a changed forward sends none of the messages that an operator is skipping', async () => {
-  const { clock, pair, a, b, until } = await site({ far: to('mqtt://a') });
-  a.isFrozen = true;
-  publishAll(pair, numbered(12_000));
-  await clock.run(100);
-  pair.commitMs = 50;
-  const skipped = pair.skip('far', { count: 11_999 });
-  await until(Promise.all([skipped, pair.apply({ far: to('mqtt://b') })]));
-  await clock.run(2_000);
-  expect(b.published).toEqual(numbered(1, 11_999));
-});
+test(
+  'a changed forward sends none of the messages that an operator is skipping',
+  { tags: ['slow'] },
+  async () => {
+    const { clock, pair, a, b, until } = await site({ far: to('mqtt://a') });
+    a.isFrozen = true;
+    publishAll(pair, numbered(12_000));
+    await clock.run(100);
+    pair.commitMs = 50;
+    const skipped = pair.skip('far', { count: 11_999 });
+    await until(Promise.all([skipped, pair.apply({ far: to('mqtt://b') })]));
+    await clock.run(2_000);
+    expect(b.published).toEqual(numbered(1, 11_999));
+  },
+);
 
 test('the messages of a removed forward can be skipped before it is added again', async () => {
   const { clock, pair, a, apply, until } = await site({ far: to('mqtt://a') });

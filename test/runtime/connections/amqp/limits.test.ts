@@ -135,31 +135,35 @@ test('annotations count towards the size of a transaction', async () => {
   expect([pair.said('amqp.transactionSizeMax is 5000'), pair.lengthOf('q')]).toEqual([true, 2]);
 });
 
-test('the consumers of a client that does not read share one body, and all get it when it reads', async () => {
-  const pair = await AmqpPair.start({ deliveryBytesMax: 64 * MIB });
-  const [producer, client] = [await pair.connect(), await pair.connect()];
-  producer.send(
-    await producer.sender('q'),
-    encodeAmqpValue(amqp.described(DESCRIPTOR.data, amqp.binary(Buffer.alloc(8 * MIB)))),
-  );
-  await producer.answers(5_000);
-  const handles: number[] = [];
-  for (let n = 0; n < 12; n += 1) handles.push(await client.receiver('q', { distributionMode: 'copy' }));
-  const held = (): number => pair.server.connections.deliveryBudget.use.bytes;
-  const windows = { nextIncomingId: 0, incomingWindow: 1, nextOutgoingId: 1, outgoingWindow: 1 };
-  const flows = handles.map((handle) =>
-    encodeAmqpFrame(0, { type: 'flow', ...windows, handle, deliveryCount: 0, credit: 1 }),
-  );
-  // Otherwise the end of the turn would stop the dispatch before the limit does.
-  pair.server.turns.deliver.stepsMax = Infinity;
-  client.writeBytes(Buffer.concat(flows));
-  await client.answers(2_000);
-  expect(Math.floor(held() / MIB)).toBe(8);
-  client.flow(null);
-  await pair.until(() => client.received.length === 12, 20_000);
-  await pair.run(1_000);
-  expect([client.received.length, Math.floor(held() / MIB)]).toEqual([12, 0]);
-});
+test(
+  'the consumers of a client that does not read share one body, and all get it when it reads',
+  { tags: ['slow'] },
+  async () => {
+    const pair = await AmqpPair.start({ deliveryBytesMax: 64 * MIB });
+    const [producer, client] = [await pair.connect(), await pair.connect()];
+    producer.send(
+      await producer.sender('q'),
+      encodeAmqpValue(amqp.described(DESCRIPTOR.data, amqp.binary(Buffer.alloc(8 * MIB)))),
+    );
+    await producer.answers(5_000);
+    const handles: number[] = [];
+    for (let n = 0; n < 12; n += 1) handles.push(await client.receiver('q', { distributionMode: 'copy' }));
+    const held = (): number => pair.server.connections.deliveryBudget.use.bytes;
+    const windows = { nextIncomingId: 0, incomingWindow: 1, nextOutgoingId: 1, outgoingWindow: 1 };
+    const flows = handles.map((handle) =>
+      encodeAmqpFrame(0, { type: 'flow', ...windows, handle, deliveryCount: 0, credit: 1 }),
+    );
+    // Otherwise the end of the turn would stop the dispatch before the limit does.
+    pair.server.turns.deliver.stepsMax = Infinity;
+    client.writeBytes(Buffer.concat(flows));
+    await client.answers(2_000);
+    expect(Math.floor(held() / MIB)).toBe(8);
+    client.flow(null);
+    await pair.until(() => client.received.length === 12, 20_000);
+    await pair.run(1_000);
+    expect([client.received.length, Math.floor(held() / MIB)]).toEqual([12, 0]);
+  },
+);
 
 test('beyond the channel-max, Qpid JMS gets the only condition that stops its failover', async () => {
   const client = await (await AmqpPair.start()).connect();
