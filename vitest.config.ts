@@ -17,7 +17,7 @@ if (existsSync(extraCertificates) && ['integration', 'long'].includes(process.en
 }
 
 // The processes of these tests then share their compiled code.
-if (process.env['TEST_SUITE'] === 'integration')
+if (['slow', 'integration'].includes(process.env['TEST_SUITE'] ?? ''))
   process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/lockstep/compiled');
 
 /** See scripts/test/suites.ts. */
