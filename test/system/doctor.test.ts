@@ -81,7 +81,7 @@ test('a pair is examined by both servers; what is wrong on the other one is told
   expect(await left()).toEqual([]);
 });
 
-test('two machines that have mounted different directories are told so', async () => {
+test('two machines that have mounted different directories are told so', { tags: ['long'] }, async () => {
   const { pair, active, passive } = await protectedPair();
   pair.server(passive).kill('SIGTERM');
   await pair.server(passive).ended;

@@ -85,7 +85,7 @@ test("a drill fails and switches back if its client can't reach the other server
   expect((await pair.run('log --on', active)).output).toMatch(/recorded a drill .*: failed/);
 });
 
-test('a drill verifies the certificate of each server', async () => {
+test('a drill verifies the certificate of each server', { tags: ['long'] }, async () => {
   const authority = TestAuthority.create();
   const { certificateFile, keyFile } = authority.issue('server', { names: ['IP:127.0.0.1'] });
   const tls = [`tls.certificateFile=${certificateFile}`, `tls.keyFile=${keyFile}`];

@@ -90,60 +90,64 @@ test('the commands show and change exchanges, bindings and the queues of clients
   expect(await lockstep('exchange show events', 5)).toContain('there is no exchange events');
 });
 
-test('a message that an operator moves, returns or imports keeps its exchange and key, and reaches one queue', async () => {
-  const { pair, active, channel, publish, lockstep } = await withEvents();
-  const api = pair.client(active);
-  const { id } = await api.post('/watches', { type: 'start', filter: '$exchange/events' });
-  await publish('pump');
-  expect((await api.post('/watches', { type: 'read', id })).messages).toMatchObject([
-    { topic: '$exchange/events' },
-  ]);
-  expect(await lockstep('queue browse orders')).toMatch(/exchange +events\nrouting key +order.new\n/);
-  expect(await lockstep('queue find orders --text pump')).toContain('order.new');
-  expect(await api.get('/topics')).toMatchObject({ topics: [] });
-  const take = async (queue: string) => {
-    const message = await channel.get(queue, { noAck: true });
-    expect(message).toMatchObject({
-      fields: { exchange: 'events', routingKey: 'order.new', messageCount: 0 },
-      properties: { appId: 'shop', headers: { qty: 3 } },
-      content: Buffer.from('pump'),
-    });
-  };
-  const file = join(pair.home, 'orders.jsonl');
-  await lockstep(`queue export orders --file ${file}`);
-  await channel.assertQueue('timed', { messageTtl: 600_000 });
-  const before = Date.now();
-  await lockstep('queue move orders --to timed --all --yes');
-  const { messages } = await api.post('/browse', { source: 'queue', name: 'timed' });
-  expect(messages[0].at).toBeGreaterThanOrEqual(before);
-  await take('timed');
-  await lockstep(`queue import orders ${file}`);
-  await take('orders');
-  await take('audit');
+test(
+  'a message that an operator moves, returns or imports keeps its exchange and key, and reaches one queue',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, channel, publish, lockstep } = await withEvents();
+    const api = pair.client(active);
+    const { id } = await api.post('/watches', { type: 'start', filter: '$exchange/events' });
+    await publish('pump');
+    expect((await api.post('/watches', { type: 'read', id })).messages).toMatchObject([
+      { topic: '$exchange/events' },
+    ]);
+    expect(await lockstep('queue browse orders')).toMatch(/exchange +events\nrouting key +order.new\n/);
+    expect(await lockstep('queue find orders --text pump')).toContain('order.new');
+    expect(await api.get('/topics')).toMatchObject({ topics: [] });
+    const take = async (queue: string) => {
+      const message = await channel.get(queue, { noAck: true });
+      expect(message).toMatchObject({
+        fields: { exchange: 'events', routingKey: 'order.new', messageCount: 0 },
+        properties: { appId: 'shop', headers: { qty: 3 } },
+        content: Buffer.from('pump'),
+      });
+    };
+    const file = join(pair.home, 'orders.jsonl');
+    await lockstep(`queue export orders --file ${file}`);
+    await channel.assertQueue('timed', { messageTtl: 600_000 });
+    const before = Date.now();
+    await lockstep('queue move orders --to timed --all --yes');
+    const { messages } = await api.post('/browse', { source: 'queue', name: 'timed' });
+    expect(messages[0].at).toBeGreaterThanOrEqual(before);
+    await take('timed');
+    await lockstep(`queue import orders ${file}`);
+    await take('orders');
+    await take('audit');
 
-  // Its dead-letter exchange is missing, so it goes to the dead letters of the queue.
-  await channel.assertQueue('strict', { deadLetterExchange: 'retry' });
-  await channel.bindQueue('strict', 'events', 'order.#');
-  await publish('pump');
-  channel.reject(await channel.get('strict'), false);
-  await expect.poll(() => lockstep('queue show strict'), { timeout: 20_000 }).toContain('dead letter ');
-  await lockstep('queue return strict --yes');
-  await take('strict');
-  await take('audit');
+    // Its dead-letter exchange is missing, so it goes to the dead letters of the queue.
+    await channel.assertQueue('strict', { deadLetterExchange: 'retry' });
+    await channel.bindQueue('strict', 'events', 'order.#');
+    await publish('pump');
+    channel.reject(await channel.get('strict'), false);
+    await expect.poll(() => lockstep('queue show strict'), { timeout: 20_000 }).toContain('dead letter ');
+    await lockstep('queue return strict --yes');
+    await take('strict');
+    await take('audit');
 
-  await channel.assertExchange('retry', 'fanout');
-  await channel.bindQueue('timed', 'retry', '');
-  await publish('pump');
-  channel.reject(await channel.get('strict'), false);
-  await expect.poll(async () => (await channel.checkQueue('timed')).messageCount).toBe(1);
-  await lockstep(`queue export timed --file ${file}.2`);
-  await lockstep(`queue import strict ${file}.2`);
-  const [first, copy] = [await channel.get('timed'), await channel.get('strict')];
-  expect(copy.properties.headers['x-death']).toMatchObject([
-    { queue: 'strict', exchange: 'events', count: 1 },
-  ]);
-  expect([copy.fields.exchange, copy.properties]).toEqual(['retry', first.properties]);
-});
+    await channel.assertExchange('retry', 'fanout');
+    await channel.bindQueue('timed', 'retry', '');
+    await publish('pump');
+    channel.reject(await channel.get('strict'), false);
+    await expect.poll(async () => (await channel.checkQueue('timed')).messageCount).toBe(1);
+    await lockstep(`queue export timed --file ${file}.2`);
+    await lockstep(`queue import strict ${file}.2`);
+    const [first, copy] = [await channel.get('timed'), await channel.get('strict')];
+    expect(copy.properties.headers['x-death']).toMatchObject([
+      { queue: 'strict', exchange: 'events', count: 1 },
+    ]);
+    expect([copy.fields.exchange, copy.properties]).toEqual(['retry', first.properties]);
+  },
+);
 
 test('dead letters stay visible after a client has deleted their queue', async () => {
   const { pair, active, channel, lockstep } = await withEvents();

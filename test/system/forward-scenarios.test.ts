@@ -68,8 +68,11 @@ test(
   renewedCertificates,
 );
 
-test('brokers with the rules of AWS IoT Core and Azure Event Grid never close the connection', () =>
-  strictClouds(2));
+test(
+  'brokers with the rules of AWS IoT Core and Azure Event Grid never close the connection',
+  { tags: ['long'] },
+  () => strictClouds(2),
+);
 
 test.runIf(canMount)(
   'a forward whose line is down drops its oldest messages before a disk is full',

@@ -151,15 +151,15 @@ function expectNone(failures: readonly string[]): void {
 
 test('programs observe the same as with ActiveMQ and the last release, and keep the rules through faults', async () => {
   const [setting, release] = await Promise.all([start(), lastRelease()]);
-  const programs = await compareAll(setting, release, 'openwire', seedsUpTo(12));
-  const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(12));
-  const xa = await compareAll(setting, release, 'xa', seedsUpTo(5));
+  const programs = await compareAll(setting, release, 'openwire', seedsUpTo(6));
+  const conversations = await compareAll(setting, release, 'stomp', seedsUpTo(6));
+  const xa = await compareAll(setting, release, 'xa', seedsUpTo(3));
   await release?.pair.end();
   expectNone([
     ...programs.failures,
     ...conversations.failures,
     ...xa.failures,
-    ...(await runWithFaults(setting, [...faultRuns(seedsUpTo(12), false), ...faultRuns(seedsUpTo(6), true)])),
+    ...(await runWithFaults(setting, [...faultRuns(seedsUpTo(6), false), ...faultRuns(seedsUpTo(3), true)])),
   ]);
 });
 

@@ -21,7 +21,7 @@ import { importedPair, withActiveMq } from '../support/processes/imported-pair.t
 const USERS = ['ann', 'bob', 'cy', 'shop'];
 /** A pair can't tell `desk` from `Desk`. One group has the name of a user. */
 const GROUPS = ['shop', 'desk', 'Desk', 'Order Desk', 'guests'];
-const SHORT_SEEDS = 2;
+const SHORT_SEEDS = 1;
 const LONG_SEEDS = 40;
 
 const dotted = (segments: readonly string[], maxLength: number) =>

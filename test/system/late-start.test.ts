@@ -49,24 +49,28 @@ test('a server waits for a name and an address, but a first start, a second one 
   expect(await pair.start('primary').ended).toBe(4);
 });
 
-test('a server waits for the mount of its store, can be stopped meanwhile, and copies into an empty one', async () => {
-  const pair = await freshPair();
-  const { sh } = await ownMachine(pair);
-  const point = dirname(pair.storePath('secondary'));
-  const mount = `mkdir -p ${point}; mount -t tmpfs late ${point}`;
-  await sh(mount);
-  await pair.startBoth();
-  await killAfter(pair.server('secondary'), STARTED, pair.home);
-  await sh(`umount -l ${point}`);
+test(
+  'a server waits for the mount of its store, can be stopped meanwhile, and copies into an empty one',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const { sh } = await ownMachine(pair);
+    const point = dirname(pair.storePath('secondary'));
+    const mount = `mkdir -p ${point}; mount -t tmpfs late ${point}`;
+    await sh(mount);
+    await pair.startBoth();
+    await killAfter(pair.server('secondary'), STARTED, pair.home);
+    await sh(`umount -l ${point}`);
 
-  await pair.start('secondary').line(/is not mounted/);
-  expect(await pair.run('stop', 'secondary')).toMatchObject({ code: 0 });
-  expect(await pair.server('secondary').ended).toBe(0);
-  await pair.start('secondary').line(/is not mounted/);
-  expect(await readdir(point)).toEqual([]);
-  await sh(mount);
-  await pair.waitUntilProtected();
-});
+    await pair.start('secondary').line(/is not mounted/);
+    expect(await pair.run('stop', 'secondary')).toMatchObject({ code: 0 });
+    expect(await pair.server('secondary').ended).toBe(0);
+    await pair.start('secondary').line(/is not mounted/);
+    expect(await readdir(point)).toEqual([]);
+    await sh(mount);
+    await pair.waitUntilProtected();
+  },
+);
 
 test(
   'a mount that holds all of LOCKSTEP_HOME is remembered beside the profile',

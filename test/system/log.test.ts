@@ -66,34 +66,38 @@ test(
   },
 );
 
-test('the commands and the report outlive both machines, one after the other', async () => {
-  const pair = await freshPair();
-  const { active, passive } = await pair.startBoth();
-  const reasons: string[] = [];
-  for (const [lost, survivor] of [
-    [active, passive],
-    [passive, active],
-  ] as const) {
-    const why = `the last command of the ${lost}`;
-    reasons.push(why);
-    await pair.client(lost, 'ann').post('/reload', { why });
-    pair.server(lost).kill('SIGKILL');
-    await pair.server(lost).ended;
-    await rm(pair.storePath(lost), { recursive: true, maxRetries: 5 });
-    await pair.waitForState(survivor, 'STANDALONE');
-    expect((await pair.run('log --on', survivor, ['--orders'])).output).toContain(why);
-    pair.start(lost);
-    await pair.waitUntilProtected();
-  }
-  const { output } = await pair.run('report --on', active, ['--json']);
-  const { orders, history } = JSON.parse(output) as AvailabilityReport;
-  expect(orders).toMatchObject(reasons.map((why) => ({ fields: { why, by: 'ann' } })));
-  expect(history).toMatchObject({
-    takeovers: [passive, active].map((to) => ({ to, cause: 'failure' })),
-    interruptions: [{ next: passive }, { next: active }],
-    unknown: [],
-  });
-});
+test(
+  'the commands and the report outlive both machines, one after the other',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const { active, passive } = await pair.startBoth();
+    const reasons: string[] = [];
+    for (const [lost, survivor] of [
+      [active, passive],
+      [passive, active],
+    ] as const) {
+      const why = `the last command of the ${lost}`;
+      reasons.push(why);
+      await pair.client(lost, 'ann').post('/reload', { why });
+      pair.server(lost).kill('SIGKILL');
+      await pair.server(lost).ended;
+      await rm(pair.storePath(lost), { recursive: true, maxRetries: 5 });
+      await pair.waitForState(survivor, 'STANDALONE');
+      expect((await pair.run('log --on', survivor, ['--orders'])).output).toContain(why);
+      pair.start(lost);
+      await pair.waitUntilProtected();
+    }
+    const { output } = await pair.run('report --on', active, ['--json']);
+    const { orders, history } = JSON.parse(output) as AvailabilityReport;
+    expect(orders).toMatchObject(reasons.map((why) => ({ fields: { why, by: 'ann' } })));
+    expect(history).toMatchObject({
+      takeovers: [passive, active].map((to) => ({ to, cause: 'failure' })),
+      interruptions: [{ next: passive }, { next: active }],
+      unknown: [],
+    });
+  },
+);
 
 test(
   'beside the last release, a lost server counts as active for as long as it was seen',

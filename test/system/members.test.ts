@@ -41,7 +41,7 @@ const last = (turns: readonly ServiceRun[]): ServiceRun | undefined =>
 for (const kind of ['pair', 'postgres'] as const)
   test(
     `five members, three services, a registry of kind ${kind}: the owner of one is killed, and exactly one other takes it`,
-    { tags: kind === 'pair' ? [] : ['long'] },
+    { tags: ['long'] },
     async () => {
       const times = 'heartbeat: 600, lease: 4500';
       const pair = await freshPair(['registry.heartbeat=600', 'registry.lease=4500']);

@@ -62,7 +62,7 @@ async function mixedPair(main: string, old: ServerName, lines: string) {
 
 const CASES = [
   { old: 'primary', level: 'compatibilityLevel: 1\n', patterns: '', tags: [] },
-  { old: 'secondary', level: '', patterns: PATTERNS, tags: [] },
+  { old: 'secondary', level: '', patterns: PATTERNS, tags: ['long'] },
   { old: 'secondary', level: 'compatibilityLevel: 1\n', patterns: PATTERNS, tags: ['long'] },
   { old: 'primary', level: '', patterns: '', tags: ['long'] },
   { old: 'primary', level: 'compatibilityLevel: 0\n', patterns: PATTERNS, tags: ['long'] },

@@ -64,11 +64,15 @@ test("Spring's listeners pass on and answer each order once, through a switchove
   expect([await example.ended, example.lines]).toEqual([0, ['three pumps']]);
 });
 
-test('prefetchMax stops no consumer, however it acknowledges, although prefetched messages expire', async () => {
-  const { url } = await start(['queueSettings={"*": {prefetchMax: 4}}']);
-  const program = java('test/support/clients/LimitedConsumers.java', url);
-  expect([await program.ended, program.lines], program.stderr).toEqual([0, ['unfinished []']]);
-});
+test(
+  'prefetchMax stops no consumer, however it acknowledges, although prefetched messages expire',
+  { tags: ['long'] },
+  async () => {
+    const { url } = await start(['queueSettings={"*": {prefetchMax: 4}}']);
+    const program = java('test/support/clients/LimitedConsumers.java', url);
+    expect([await program.ended, program.lines], program.stderr).toEqual([0, ['unfinished []']]);
+  },
+);
 
 test('with trackMessages, direct messages arrive once through a reconnection, a switchover and kill -9', async () => {
   const { pair, active, passive, url } = await start(['queueSettings={"*": {directDelivery: true}}']);

@@ -192,7 +192,7 @@ test('settings of MQTT, listeners and TLS', async () => {
   for (const options of lockedOut) await expect(connect(options), options.clientId).rejects.toThrow();
 });
 
-test.skipIf(!hasSlapd)('settings of the directory', async () => {
+test.skipIf(!hasSlapd)('settings of the directory', { tags: ['long'] }, async () => {
   const slapd = await Slapd.create();
   await slapd.addUser('eva');
   const ldap = { ...slapd.settings, loginsWithoutTls: 'allow', domains: ['firm'], roles: { run: ['staff'] } };

@@ -77,63 +77,67 @@ test('the first site is retired only after a confirmation, stays so, and an oper
   expect(await force()).toMatchObject({ code: 0, output: expect.stringContaining('waits for the archive') });
 }, 300_000);
 
-test('a move there and back under load loses nothing, with a prepared branch, a forward and a repository', async () => {
-  const office = await freshPair([QUEUE]);
-  const to = `amqp://127.0.0.1:${(await addListeners(office, 'amqp')).primary}`;
-  office.start('primary', ['--new-pair']);
-  const settings = [...SECOND_SITE, QUEUE, 'queues.sent.from=orders/#', 'queues.xa.from=xa'];
-  const forward = forwardsSetting({ office: { from: '$queue/sent', to, amqp: { address: 'orders' } } });
-  const [first, second] = [
-    await pairWithRepository('', [...settings, forward]),
-    await pairWithRepository('', [...settings, forward]),
-  ];
-  second.secretOfProfile = 'the-secret-of-the-second-site-0123456789';
-  for (const name of SERVERS) second.serverSettings[name].push(`pair.secret=${second.secretOfProfile}`);
-  const ports = new Map([
-    [first, await addListeners(first, 'openwire')],
-    [second, await addListeners(second, 'openwire')],
-  ]);
-  const xaAt = async (pair: PairUnderTest) =>
-    XaClient.real(ports.get(pair)[(await pair.waitUntilProtected()).active]);
-  const acknowledged: string[] = [];
-  await save(first, 'primary', 'start.sh', 'first');
-  await save(second, 'primary', 'start.sh', 'second');
-  await first.startBoth();
-  await expect.poll(() => contents(directoryOf(first, 'secondary'))).toEqual({ 'start.sh': 'first' });
+test(
+  'a move there and back under load loses nothing, with a prepared branch, a forward and a repository',
+  { tags: ['long'] },
+  async () => {
+    const office = await freshPair([QUEUE]);
+    const to = `amqp://127.0.0.1:${(await addListeners(office, 'amqp')).primary}`;
+    office.start('primary', ['--new-pair']);
+    const settings = [...SECOND_SITE, QUEUE, 'queues.sent.from=orders/#', 'queues.xa.from=xa'];
+    const forward = forwardsSetting({ office: { from: '$queue/sent', to, amqp: { address: 'orders' } } });
+    const [first, second] = [
+      await pairWithRepository('', [...settings, forward]),
+      await pairWithRepository('', [...settings, forward]),
+    ];
+    second.secretOfProfile = 'the-secret-of-the-second-site-0123456789';
+    for (const name of SERVERS) second.serverSettings[name].push(`pair.secret=${second.secretOfProfile}`);
+    const ports = new Map([
+      [first, await addListeners(first, 'openwire')],
+      [second, await addListeners(second, 'openwire')],
+    ]);
+    const xaAt = async (pair: PairUnderTest) =>
+      XaClient.real(ports.get(pair)[(await pair.waitUntilProtected()).active]);
+    const acknowledged: string[] = [];
+    await save(first, 'primary', 'start.sh', 'first');
+    await save(second, 'primary', 'start.sh', 'second');
+    await first.startBoth();
+    await expect.poll(() => contents(directoryOf(first, 'secondary'))).toEqual({ 'start.sh': 'first' });
 
-  const move = async (from: PairUnderTest, name: string): Promise<string> => {
-    const archive = await ArchiveUnderTest.start(from);
-    const xa = await xaAt(from);
-    expect(await xa.prepare(xidOf(name), { sends: [['queue://xa', name]] })).toBe('ok');
-    const publisher = new Publisher(from, name);
-    onTestFinished(() => publisher.end());
-    await connected(publisher.client);
-    publisher.start(50);
-    const file = join(from.home, 'move.backup');
-    const flags = ['--planned', '--output', file, '--why', name, '--confirm', 'move haprofile1'];
-    const moved = await archive.run('promote', ...flags);
-    expect(moved).toMatchObject({ code: 0, output: expect.stringContaining(xidOf(name)) });
-    await publisher.end();
-    expect(publisher.acked.size).toBeGreaterThan(0);
-    acknowledged.push(...[...publisher.acked.keys()].map((number) => `${name}:${number}`));
-    return file;
-  };
-  const there = await move(first, 'there');
-  await startRestored(second, there);
-  await expect.poll(() => contents(directoryOf(second, 'secondary'))).toEqual({ 'start.sh': 'second' });
-  const back = await move(second, 'back');
-  expect((await readBackupHead(back)).pairId).not.toBe((await readBackupHead(there)).pairId);
-  await clearSite(first);
-  await startRestored(first, back);
-  expect(first.transcript()).not.toContain('would overwrite the record of another pair');
-  await waitUntilRetired(second);
+    const move = async (from: PairUnderTest, name: string): Promise<string> => {
+      const archive = await ArchiveUnderTest.start(from);
+      const xa = await xaAt(from);
+      expect(await xa.prepare(xidOf(name), { sends: [['queue://xa', name]] })).toBe('ok');
+      const publisher = new Publisher(from, name);
+      onTestFinished(() => publisher.end());
+      await connected(publisher.client);
+      publisher.start(50);
+      const file = join(from.home, 'move.backup');
+      const flags = ['--planned', '--output', file, '--why', name, '--confirm', 'move haprofile1'];
+      const moved = await archive.run('promote', ...flags);
+      expect(moved).toMatchObject({ code: 0, output: expect.stringContaining(xidOf(name)) });
+      await publisher.end();
+      expect(publisher.acked.size).toBeGreaterThan(0);
+      acknowledged.push(...[...publisher.acked.keys()].map((number) => `${name}:${number}`));
+      return file;
+    };
+    const there = await move(first, 'there');
+    await startRestored(second, there);
+    await expect.poll(() => contents(directoryOf(second, 'secondary'))).toEqual({ 'start.sh': 'second' });
+    const back = await move(second, 'back');
+    expect((await readBackupHead(back)).pairId).not.toBe((await readBackupHead(there)).pairId);
+    await clearSite(first);
+    await startRestored(first, back);
+    expect(first.transcript()).not.toContain('would overwrite the record of another pair');
+    await waitUntilRetired(second);
 
-  const xa = await xaAt(first);
-  for (const name of ['there', 'back']) expect(await xa.ask(xidOf(name), 'commit')).toBe('ok');
-  await xa.consume('queue://xa', 2);
-  expect(xa.texts).toEqual(['there', 'back']);
-  // The last answers may not have reached the publisher.
-  const bodies = await bodiesIn(first, 'orders');
-  expect(bodies.filter((body) => acknowledged.includes(body))).toEqual(acknowledged);
-  await expect.poll(async () => [...new Set(await bodiesIn(office, 'orders'))]).toEqual(bodies);
-}, 300_000);
+    const xa = await xaAt(first);
+    for (const name of ['there', 'back']) expect(await xa.ask(xidOf(name), 'commit')).toBe('ok');
+    await xa.consume('queue://xa', 2);
+    expect(xa.texts).toEqual(['there', 'back']);
+    // The last answers may not have reached the publisher.
+    const bodies = await bodiesIn(first, 'orders');
+    expect(bodies.filter((body) => acknowledged.includes(body))).toEqual(acknowledged);
+    await expect.poll(async () => [...new Set(await bodiesIn(office, 'orders'))]).toEqual(bodies);
+  },
+);

@@ -126,61 +126,65 @@ test(
   },
 );
 
-test('a service begins again once when all new files of a repository are there: on the server that serves, and on the one that gets them', async () => {
-  const pair = await freshPair(['synchronisation.settleTime=200', 'registry.heartbeat=200']);
-  const program = join(pair.home, 'reads.sh');
-  const log = join(pair.home, 'reads');
-  await writeFile(
-    program,
-    `#!/bin/sh\ncd "$1-$LOCKSTEP_SERVER"\necho "$LOCKSTEP_SERVICE $LOCKSTEP_SERVER $(cat a) $(cat b)" >> ${log}\nexec sleep 600\n`,
-  );
-  await chmod(program, 0o755);
-  const folder = join(pair.home, 'scripts');
-  const save = (server: string, text: string): void => {
-    for (const name of ['a', 'b']) writeFileSync(join(`${folder}-${server}`, name), text);
-  };
-  for (const server of ['primary', 'secondary'] as const) {
-    await mkdir(`${folder}-${server}`);
-    save(server, 'one');
-    const service = `command: [${program}, ${folder}], needs: [scripts], whenChanged: restart, autostart: false`;
-    pair.serverSettings[server].push(
-      `repositories={ scripts: { path: ${folder}-${server} } }`,
-      `services={ report: { ${service} }, scan: { ${service}, run: one } }`,
+test(
+  'a service begins again once when all new files of a repository are there: on the server that serves, and on the one that gets them',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair(['synchronisation.settleTime=200', 'registry.heartbeat=200']);
+    const program = join(pair.home, 'reads.sh');
+    const log = join(pair.home, 'reads');
+    await writeFile(
+      program,
+      `#!/bin/sh\ncd "$1-$LOCKSTEP_SERVER"\necho "$LOCKSTEP_SERVICE $LOCKSTEP_SERVER $(cat a) $(cat b)" >> ${log}\nexec sleep 600\n`,
     );
-  }
-  const { active, passive } = await pair.startBoth();
-  await pair.server(active).line(/generation 1 is on both/);
-  const seen = async (): Promise<string[]> =>
-    (await readFile(log, 'utf8').catch(() => '')).split('\n').slice(0, -1);
-  const order = { by: 'test', why: 'test' };
-  for (const name of ['report', 'scan'])
-    await pair.client(active).post('/services', { type: 'start', name, ...order });
-  await pair.until('the service on the other server', async () => {
-    await pair.client(active).post('/services', { type: 'move', name: 'scan', ...order });
-    return (await seen()).includes(`scan ${passive} one one`) ? true : null;
-  });
-  const read = async (text: string): Promise<void> => {
-    const lines = [`report ${active} ${text} ${text}`, `scan ${passive} ${text} ${text}`];
-    await pair.until(`both services with "${text}"`, async () => {
-      const found = await seen();
-      return lines.every((line) => found.includes(line)) ? true : null;
+    await chmod(program, 0o755);
+    const folder = join(pair.home, 'scripts');
+    const save = (server: string, text: string): void => {
+      for (const name of ['a', 'b']) writeFileSync(join(`${folder}-${server}`, name), text);
+    };
+    for (const server of ['primary', 'secondary'] as const) {
+      await mkdir(`${folder}-${server}`);
+      save(server, 'one');
+      const service = `command: [${program}, ${folder}], needs: [scripts], whenChanged: restart, autostart: false`;
+      pair.serverSettings[server].push(
+        `repositories={ scripts: { path: ${folder}-${server} } }`,
+        `services={ report: { ${service} }, scan: { ${service}, run: one } }`,
+      );
+    }
+    const { active, passive } = await pair.startBoth();
+    await pair.server(active).line(/generation 1 is on both/);
+    const seen = async (): Promise<string[]> =>
+      (await readFile(log, 'utf8').catch(() => '')).split('\n').slice(0, -1);
+    const order = { by: 'test', why: 'test' };
+    for (const name of ['report', 'scan'])
+      await pair.client(active).post('/services', { type: 'start', name, ...order });
+    await pair.until('the service on the other server', async () => {
+      await pair.client(active).post('/services', { type: 'move', name: 'scan', ...order });
+      return (await seen()).includes(`scan ${passive} one one`) ? true : null;
     });
-  };
-  // A service that has just started may get these files with a restart for the first generation.
-  save(active, 'two');
-  await read('two');
-  save(active, 'three');
-  await pair.server(active).line(/Service report .*scripts 3/);
-  await pair.server(passive).line(/Service scan .*scripts 3/);
-  await read('three');
-  // Once, and never with half of the files. A late restart for the second generation may have read them too.
-  expect(new Set((await seen()).filter((line) => line.includes('three')))).toEqual(
-    new Set([`report ${active} three three`, `scan ${passive} three three`]),
-  );
-  const restarts = (server: typeof active): number =>
-    pair.server(server).lines.filter((line) => /Service \w+ .*scripts 3/.test(line)).length;
-  expect([restarts(active), restarts(passive)]).toEqual([1, 1]);
-});
+    const read = async (text: string): Promise<void> => {
+      const lines = [`report ${active} ${text} ${text}`, `scan ${passive} ${text} ${text}`];
+      await pair.until(`both services with "${text}"`, async () => {
+        const found = await seen();
+        return lines.every((line) => found.includes(line)) ? true : null;
+      });
+    };
+    // A service that has just started may get these files with a restart for the first generation.
+    save(active, 'two');
+    await read('two');
+    save(active, 'three');
+    await pair.server(active).line(/Service report .*scripts 3/);
+    await pair.server(passive).line(/Service scan .*scripts 3/);
+    await read('three');
+    // Once, and never with half of the files. A late restart for the second generation may have read them too.
+    expect(new Set((await seen()).filter((line) => line.includes('three')))).toEqual(
+      new Set([`report ${active} three three`, `scan ${passive} three three`]),
+    );
+    const restarts = (server: typeof active): number =>
+      pair.server(server).lines.filter((line) => /Service \w+ .*scripts 3/.test(line)).length;
+    expect([restarts(active), restarts(passive)]).toEqual([1, 1]);
+  },
+);
 
 test(
   'every file of a folder is published, whole and under its name, also those that come while the server is killed',

@@ -457,61 +457,65 @@ const NETWORK_ROWS: readonly (readonly [...Row<Machines>, undo: (machines: Machi
   ['peer.clientHost', ip('second', 'link set office down'), /secondary: office has no link/, () => undefined],
 ];
 
-test('the standby reports its interfaces and addresses, and gets no switchover without them', async () => {
-  const machines = await isolatedNetwork();
-  const { first, second } = machines;
-  const pair = await freshPair(['addresses={ site: { address: "fd77::10/64", interface: eth0 } }']);
-  for (const link of ['priv', 'office'])
-    first.run(
-      'ip',
-      'link',
-      'add',
-      link,
-      'type',
-      'veth',
-      'peer',
-      'name',
-      link,
-      'netns',
-      second.inside[2] ?? '',
-    );
-  const office = { primary: ['10.79.0.1', '10.79.0.2'], secondary: ['10.79.0.3', '10.79.0.4'] } as const;
-  for (const [n, server] of SERVERS.entries()) {
-    const [{ run, inside }, host] = [n === 0 ? first : second, `10.78.0.${n + 2}`];
-    run('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/conf/office/promote_secondaries');
-    run('ip', 'addr', 'add', `10.77.0.${n + 2}/24`, 'dev', 'eth0');
-    run('ip', 'addr', 'add', `${host}/24`, 'dev', 'priv');
-    for (const address of office[server]) run('ip', 'addr', 'add', `${address}/24`, 'dev', 'office');
-    for (const link of ['priv', 'office']) run('ip', 'link', 'set', link, 'up');
-    pair.hosts[server] = { ...pair.hosts[server], host, adminHost: host, command: inside };
-    pair.serverSettings[server].push(
-      `peer.clientHost=${office[otherServer(server)][0]}`,
-      `listeners.mqtt.host=${office[server][0]}`,
-      `listeners.more={ more: { kind: mqtt, host: ${office[server][1]}, port: 1884 } }`,
-    );
-    pair.start(server);
-  }
-  const lockstep = async (command: string): Promise<string> => {
-    const [program = '', ...words] = [
-      ...first.inside,
-      process.execPath,
-      ...pair.arguments(command, 'primary'),
-    ];
-    const { stdout, stderr } = await promisify(execFile)(program, words, { env: pair.environment }).catch(
-      (failure) => failure,
-    );
-    return `${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
-  };
-  const status = () => expect.poll(() => lockstep('status --json'), { interval: 500 });
-  await pair.server('secondary').line(/Secondary Server switched to PASSIVE /);
-  await status().toContain('"word": "protected"');
-  for (const [key, damage, shows, undo] of NETWORK_ROWS) {
-    damage(machines);
-    await status().toMatch(shows);
-    if (key === 'addresses.*.interface') expect(await lockstep('switchover')).toContain('--anyway');
-    undo(machines);
-  }
-}, 240_000);
+test(
+  'the standby reports its interfaces and addresses, and gets no switchover without them',
+  { tags: ['long'] },
+  async () => {
+    const machines = await isolatedNetwork();
+    const { first, second } = machines;
+    const pair = await freshPair(['addresses={ site: { address: "fd77::10/64", interface: eth0 } }']);
+    for (const link of ['priv', 'office'])
+      first.run(
+        'ip',
+        'link',
+        'add',
+        link,
+        'type',
+        'veth',
+        'peer',
+        'name',
+        link,
+        'netns',
+        second.inside[2] ?? '',
+      );
+    const office = { primary: ['10.79.0.1', '10.79.0.2'], secondary: ['10.79.0.3', '10.79.0.4'] } as const;
+    for (const [n, server] of SERVERS.entries()) {
+      const [{ run, inside }, host] = [n === 0 ? first : second, `10.78.0.${n + 2}`];
+      run('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/conf/office/promote_secondaries');
+      run('ip', 'addr', 'add', `10.77.0.${n + 2}/24`, 'dev', 'eth0');
+      run('ip', 'addr', 'add', `${host}/24`, 'dev', 'priv');
+      for (const address of office[server]) run('ip', 'addr', 'add', `${address}/24`, 'dev', 'office');
+      for (const link of ['priv', 'office']) run('ip', 'link', 'set', link, 'up');
+      pair.hosts[server] = { ...pair.hosts[server], host, adminHost: host, command: inside };
+      pair.serverSettings[server].push(
+        `peer.clientHost=${office[otherServer(server)][0]}`,
+        `listeners.mqtt.host=${office[server][0]}`,
+        `listeners.more={ more: { kind: mqtt, host: ${office[server][1]}, port: 1884 } }`,
+      );
+      pair.start(server);
+    }
+    const lockstep = async (command: string): Promise<string> => {
+      const [program = '', ...words] = [
+        ...first.inside,
+        process.execPath,
+        ...pair.arguments(command, 'primary'),
+      ];
+      const { stdout, stderr } = await promisify(execFile)(program, words, { env: pair.environment }).catch(
+        (failure) => failure,
+      );
+      return `${stdout}${stderr}`.replaceAll(/\s+/g, ' ');
+    };
+    const status = () => expect.poll(() => lockstep('status --json'), { interval: 500 });
+    await pair.server('secondary').line(/Secondary Server switched to PASSIVE /);
+    await status().toContain('"word": "protected"');
+    for (const [key, damage, shows, undo] of NETWORK_ROWS) {
+      damage(machines);
+      await status().toMatch(shows);
+      if (key === 'addresses.*.interface') expect(await lockstep('switchover')).toContain('--anyway');
+      undo(machines);
+    }
+  },
+);
 
 test('each machine key is broken by a row', () => {
   const rows = [

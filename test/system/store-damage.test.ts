@@ -97,35 +97,39 @@ test('a server that is alone waits at a damaged message until an operator gives 
   expect(await summary()).not.toContain('confirm-loss');
 });
 
-test('export and move name the damaged messages that they leave out, and the other store is not cleared unasked', async () => {
-  const { pair, active, passive } = await protectedPair(SETTINGS);
-  const queue = (words: string, input?: string) => pair.run(`queue ${words} --on`, active, [], input);
-  for (const name of ['orders', 'later']) await queue(`create ${name} --yes`);
-  await queue(
-    'import orders -',
-    textsOf(20, () => 70_000)
-      .map((body) => JSON.stringify({ body }))
-      .join('\n'),
-  );
-  await stop(pair, passive);
-  await pair.waitForState(active, 'STANDALONE');
-  await stop(pair, active);
-  const file = join(await storeOf(pair, active), 'state/data.mdb');
-  await change(file, (await readFile(file)).indexOf('<message 7>'), 1, () => 1);
-  pair.start(active);
-  await pair.waitForState(active, 'STANDALONE');
-  for (const words of [`export orders --file ${pair.home}/export`, 'move orders --to later --all --yes'])
-    expect(await queue(words)).toMatchObject({
+test(
+  'export and move name the damaged messages that they leave out, and the other store is not cleared unasked',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await protectedPair(SETTINGS);
+    const queue = (words: string, input?: string) => pair.run(`queue ${words} --on`, active, [], input);
+    for (const name of ['orders', 'later']) await queue(`create ${name} --yes`);
+    await queue(
+      'import orders -',
+      textsOf(20, () => 70_000)
+        .map((body) => JSON.stringify({ body }))
+        .join('\n'),
+    );
+    await stop(pair, passive);
+    await pair.waitForState(active, 'STANDALONE');
+    await stop(pair, active);
+    const file = join(await storeOf(pair, active), 'state/data.mdb');
+    await change(file, (await readFile(file)).indexOf('<message 7>'), 1, () => 1);
+    pair.start(active);
+    await pair.waitForState(active, 'STANDALONE');
+    for (const words of [`export orders --file ${pair.home}/export`, 'move orders --to later --all --yes'])
+      expect(await queue(words)).toMatchObject({
+        code: 5,
+        output: expect.stringMatching(/^(?=.*ed 19 messages)(?=.*left out damaged messages, from number 7)/s),
+      });
+    const before = await storeOf(pair, passive);
+    expect(await pair.run('clear', passive, [], 'yes\n')).toMatchObject({
       code: 5,
-      output: expect.stringMatching(/^(?=.*ed 19 messages)(?=.*left out damaged messages, from number 7)/s),
+      output: expect.stringContaining('has a damaged store'),
     });
-  const before = await storeOf(pair, passive);
-  expect(await pair.run('clear', passive, [], 'yes\n')).toMatchObject({
-    code: 5,
-    output: expect.stringContaining('has a damaged store'),
-  });
-  expect(await storeOf(pair, passive)).toBe(before);
-});
+    expect(await storeOf(pair, passive)).toBe(before);
+  },
+);
 
 test.runIf(process.getuid?.() === 0)(
   'a full synchronisation without space names the outdated store, which one command removes',

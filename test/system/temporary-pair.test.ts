@@ -78,45 +78,49 @@ test("the command gets the URLs, also of a listener from --set, and its code is 
   await expect.poll(leftovers).toEqual([]);
 });
 
-test('a test leaves servers off and starts them again, and its log outlives the pair', async () => {
-  const { directory, start, leftovers } = await workplace();
-  const script = 'echo pids $LOCKSTEP_PRIMARY_PID $LOCKSTEP_SECONDARY_PID; read line; exit 1';
-  const pair = start([...TEMPORARY, '--keep-logs', join(directory, 'kept/logs'), '--', 'sh', '-c', script]);
-  const { profile, active, pids, log } = await printedBy(pair);
-  const standby = otherServer(active);
-  await pair.waitForLine(`pids ${pids.primary} ${pids.secondary}`);
-  const run = async (words: string): Promise<string> => {
-    const command = start([...LOCKSTEP, ...words.split(' '), '--profile', profile]);
-    expect(await command.ended, command.stderr).toBe(0);
-    return command.lines.join('; ');
-  };
-  const running = async (): Promise<string[]> =>
-    (await leftovers()).flatMap((one) => /serve\0(\w+)/.exec(one)?.[1] ?? []);
+test(
+  'a test leaves servers off and starts them again, and its log outlives the pair',
+  { tags: ['long'] },
+  async () => {
+    const { directory, start, leftovers } = await workplace();
+    const script = 'echo pids $LOCKSTEP_PRIMARY_PID $LOCKSTEP_SECONDARY_PID; read line; exit 1';
+    const pair = start([...TEMPORARY, '--keep-logs', join(directory, 'kept/logs'), '--', 'sh', '-c', script]);
+    const { profile, active, pids, log } = await printedBy(pair);
+    const standby = otherServer(active);
+    await pair.waitForLine(`pids ${pids.primary} ${pids.secondary}`);
+    const run = async (words: string): Promise<string> => {
+      const command = start([...LOCKSTEP, ...words.split(' '), '--profile', profile]);
+      expect(await command.ended, command.stderr).toBe(0);
+      return command.lines.join('; ');
+    };
+    const running = async (): Promise<string[]> =>
+      (await leftovers()).flatMap((one) => /serve\0(\w+)/.exec(one)?.[1] ?? []);
 
-  expect(await run('pair --stop standby')).toBe(
-    `${standby} has stopped (process ${pids[standby]}); ${active} is active (STANDALONE)`,
-  );
-  expect(await run('pair --kill-active --leave-off')).toBe(
-    `${active} was killed (process ${pids[active]}); both servers are off`,
-  );
-  expect(await run(`pair --stop ${active}`)).toBe(`${active} is already off`);
-  const refused = start([...LOCKSTEP, 'pair', '--kill-active', '--profile', profile]);
-  expect([await refused.ended, refused.stderr]).toEqual([5, expect.stringContaining('LS_CLI_BOTH_OFF')]);
-  expect(await run(`pair --start ${active}`)).toMatch(
-    new RegExp(`^${active} is running \\(process \\d+\\)$`),
-  );
-  expect(await running()).toEqual([active]);
-  await run('pair --start');
-  await run('wait protected');
-  await run('pair --stop active');
+    expect(await run('pair --stop standby')).toBe(
+      `${standby} has stopped (process ${pids[standby]}); ${active} is active (STANDALONE)`,
+    );
+    expect(await run('pair --kill-active --leave-off')).toBe(
+      `${active} was killed (process ${pids[active]}); both servers are off`,
+    );
+    expect(await run(`pair --stop ${active}`)).toBe(`${active} is already off`);
+    const refused = start([...LOCKSTEP, 'pair', '--kill-active', '--profile', profile]);
+    expect([await refused.ended, refused.stderr]).toEqual([5, expect.stringContaining('LS_CLI_BOTH_OFF')]);
+    expect(await run(`pair --start ${active}`)).toMatch(
+      new RegExp(`^${active} is running \\(process \\d+\\)$`),
+    );
+    expect(await running()).toEqual([active]);
+    await run('pair --start');
+    await run('wait protected');
+    await run('pair --stop active');
 
-  pair.closeInput();
-  expect(await pair.ended).toBe(1);
-  await expect.poll(leftovers).toEqual([]);
-  const kept = await readFile(log, 'utf8');
-  for (const server of [active, standby])
-    expect(kept).toMatch(new RegExp(`^${server} +\\| .*switched to STOPPED`, 'm'));
-});
+    pair.closeInput();
+    expect(await pair.ended).toBe(1);
+    await expect.poll(leftovers).toEqual([]);
+    const kept = await readFile(log, 'utf8');
+    for (const server of [active, standby])
+      expect(kept).toMatch(new RegExp(`^${server} +\\| .*switched to STOPPED`, 'm'));
+  },
+);
 
 for (const { victim, tags } of [
   { victim: 'the caller', tags: [] },

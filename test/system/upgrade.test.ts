@@ -22,7 +22,7 @@ const HOLD = `store.keepCompatibleWith=${LAST_VERSION}`;
 for (const old of SERVERS)
   test(
     `a new pair with the last release as its ${old} protects in both roles, and can't finish the upgrade`,
-    { tags: old === 'secondary' ? [] : ['long'] },
+    { tags: ['long'] },
     async ({ skip }) => {
       const stage = (await UpgradingPair.create()) ?? skip();
       const { pair } = stage;

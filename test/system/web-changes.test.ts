@@ -106,81 +106,85 @@ test('settings: a limit is in use when the page says so, a loss is shown first, 
   await saved.waitFor({ state: 'detached' });
 });
 
-test('access: a rule says first whom it cuts off, in the console and the terminal, and forms can be corrected', async () => {
-  const { pair, active, page, dialog, send } = await startPair();
-  await send(3);
-  const fill = async (fields: Readonly<Record<string, string>>): Promise<void> => {
-    for (const [name, text] of Object.entries(fields)) await dialog.getByLabel(name).fill(text);
-    await page.keyboard.press('Enter');
-  };
-  const press = (name: string): Promise<void> => page.getByRole('button', { name }).click();
-  const closed = (): Promise<void> => dialog.waitFor({ state: 'detached' });
-  const ruleCount = async (): Promise<number> => (await pair.client(active).get('/access')).counts.rules;
-  await open(page, 'Access');
+test(
+  'access: a rule says first whom it cuts off, in the console and the terminal, and forms can be corrected',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, page, dialog, send } = await startPair();
+    await send(3);
+    const fill = async (fields: Readonly<Record<string, string>>): Promise<void> => {
+      for (const [name, text] of Object.entries(fields)) await dialog.getByLabel(name).fill(text);
+      await page.keyboard.press('Enter');
+    };
+    const press = (name: string): Promise<void> => page.getByRole('button', { name }).click();
+    const closed = (): Promise<void> => dialog.waitFor({ state: 'detached' });
+    const ruleCount = async (): Promise<number> => (await pair.client(active).get('/access')).counts.rules;
+    await open(page, 'Access');
 
-  await press('Add a rule');
-  await fill({ 'User, or * for everybody': 'ovens', 'Topic filter': 'line/#/x' });
-  await dialog
-    .getByRole('status')
-    .getByText(/filter/)
-    .waitFor();
-  await fill({ 'Topic filter': 'line/#' });
-  await dialog.getByRole('button', { name: 'Add the rule anyway' }).waitFor();
-  const shown = await dialog.getByRole('alert').locator('p').allInnerTexts();
-  expect(shown.join()).toMatch(/first rule.*"office" \("routes\/1"\).*"van" \("routes\/#"\)/);
-  await look(page, 'rule-effects');
-  await dialog.getByRole('button', { name: 'Cancel' }).click();
+    await press('Add a rule');
+    await fill({ 'User, or * for everybody': 'ovens', 'Topic filter': 'line/#/x' });
+    await dialog
+      .getByRole('status')
+      .getByText(/filter/)
+      .waitFor();
+    await fill({ 'Topic filter': 'line/#' });
+    await dialog.getByRole('button', { name: 'Add the rule anyway' }).waitFor();
+    const shown = await dialog.getByRole('alert').locator('p').allInnerTexts();
+    expect(shown.join()).toMatch(/first rule.*"office" \("routes\/1"\).*"van" \("routes\/#"\)/);
+    await look(page, 'rule-effects');
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
 
-  // A person at a terminal is asked, and declines.
-  const words = [
-    process.execPath,
-    ...pair.arguments('rule add', active, ['allow', 'ovens', 'both', 'line/#']),
-  ];
-  const terminal = spawn('script', ['-qec', words.map(shellQuote).join(' '), '/dev/null'], {
-    env: pair.environment,
-  });
-  let screen = '';
-  terminal.stdout.on('data', (bytes) => {
-    if ((screen += String(bytes)).endsWith('Type yes to continue: ')) terminal.stdin.write('no\n');
-  });
-  expect([(await once(terminal, 'close'))[0], await ruleCount()], screen).toEqual([5, 0]);
-  // A script gets the same text, and is not asked.
-  const { code, output } = await pair.run('rule add', active, ['allow', 'ovens', 'both', 'line/#']);
-  expect([code, await ruleCount()]).toEqual([0, 1]);
-  for (const text of shown)
-    for (const printed of [screen, output]) expect(printed).toContain(text.slice(1, -1));
+    // A person at a terminal is asked, and declines.
+    const words = [
+      process.execPath,
+      ...pair.arguments('rule add', active, ['allow', 'ovens', 'both', 'line/#']),
+    ];
+    const terminal = spawn('script', ['-qec', words.map(shellQuote).join(' '), '/dev/null'], {
+      env: pair.environment,
+    });
+    let screen = '';
+    terminal.stdout.on('data', (bytes) => {
+      if ((screen += String(bytes)).endsWith('Type yes to continue: ')) terminal.stdin.write('no\n');
+    });
+    expect([(await once(terminal, 'close'))[0], await ruleCount()], screen).toEqual([5, 0]);
+    // A script gets the same text, and is not asked.
+    const { code, output } = await pair.run('rule add', active, ['allow', 'ovens', 'both', 'line/#']);
+    expect([code, await ruleCount()]).toEqual([0, 1]);
+    for (const text of shown)
+      for (const printed of [screen, output]) expect(printed).toContain(text.slice(1, -1));
 
-  await press('Add a user');
-  await fill({ Name: 'ovens', Password: '' });
-  await dialog.getByText('the password is empty').waitFor();
-  // A preview that fails blocks nothing.
-  await page.route('**/access-preview*', (route) => route.abort());
-  await fill({ Name: 'kilns', Password: 'correct horse' });
-  await closed();
-  await press('Add a user');
-  expect(await dialog.getByLabel('Name').inputValue()).toBe('');
-  await page.keyboard.press('Escape');
-  await page.getByRole('row', { name: 'kilns' }).getByRole('button', { name: 'Remove' }).click();
-  await dialog.getByText('there is no preview of whom this change cuts off').waitFor();
-  await dialog.getByLabel('Type kilns').fill('kilns');
-  await dialog.getByRole('button', { name: 'Remove kilns' }).click();
-  await closed();
+    await press('Add a user');
+    await fill({ Name: 'ovens', Password: '' });
+    await dialog.getByText('the password is empty').waitFor();
+    // A preview that fails blocks nothing.
+    await page.route('**/access-preview*', (route) => route.abort());
+    await fill({ Name: 'kilns', Password: 'correct horse' });
+    await closed();
+    await press('Add a user');
+    expect(await dialog.getByLabel('Name').inputValue()).toBe('');
+    await page.keyboard.press('Escape');
+    await page.getByRole('row', { name: 'kilns' }).getByRole('button', { name: 'Remove' }).click();
+    await dialog.getByText('there is no preview of whom this change cuts off').waitFor();
+    await dialog.getByLabel('Type kilns').fill('kilns');
+    await dialog.getByRole('button', { name: 'Remove kilns' }).click();
+    await closed();
 
-  await press('Add an operator');
-  await fill({ Name: 'nina', Password: 'x' });
-  await dialog.getByRole('status').getByText('at least 8 characters').waitFor();
-  await fill({ Password: 'correct horse' });
-  await closed();
-  await page.getByRole('row', { name: 'nina' }).getByRole('button', { name: 'Change' }).click();
-  await dialog.getByLabel('May').selectOption('look');
-  await look(page, 'operator-role');
-  await dialog.getByRole('button', { name: 'Change nina' }).click();
-  await closed();
-  const signIn = await page.request.post(new URL('sign-in', page.url()).href, {
-    data: { name: 'nina', password: 'correct horse' },
-  });
-  expect(await signIn.json()).toMatchObject({ role: 'look' });
-  expect((await pair.run('operator set nina --role run --on', active)).code).toBe(0);
-  await page.getByRole('row', { name: 'nina' }).getByText('switch over').waitFor();
-  await look(page, 'access');
-});
+    await press('Add an operator');
+    await fill({ Name: 'nina', Password: 'x' });
+    await dialog.getByRole('status').getByText('at least 8 characters').waitFor();
+    await fill({ Password: 'correct horse' });
+    await closed();
+    await page.getByRole('row', { name: 'nina' }).getByRole('button', { name: 'Change' }).click();
+    await dialog.getByLabel('May').selectOption('look');
+    await look(page, 'operator-role');
+    await dialog.getByRole('button', { name: 'Change nina' }).click();
+    await closed();
+    const signIn = await page.request.post(new URL('sign-in', page.url()).href, {
+      data: { name: 'nina', password: 'correct horse' },
+    });
+    expect(await signIn.json()).toMatchObject({ role: 'look' });
+    expect((await pair.run('operator set nina --role run --on', active)).code).toBe(0);
+    await page.getByRole('row', { name: 'nina' }).getByText('switch over').waitFor();
+    await look(page, 'access');
+  },
+);

@@ -369,21 +369,25 @@ test.each([
   expect(JSON.stringify(await pair.plan('primary'))).toContain(remedy);
 });
 
-test("a script's lock keeps both servers unchanged, and a change waits for the lock of a crash to expire", async () => {
-  const pair = await ApplyHarness.start();
-  await pair.edit('primary', QUEUE);
-  const lock = `${pair.path('secondary')}.lock`;
-  await withEditLock(pair.path('secondary'), async () =>
-    expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_LOCKED' }),
-  );
-  expect(queuesOf(pair)).toEqual([[], []]);
-  await mkdir(lock);
-  expect(await pair.apply('primary')).toMatchObject({ kind: 'done' });
-  await expect(rmdir(lock)).rejects.toMatchObject({ code: 'ENOENT' });
-  await withEditLock(pair.path('secondary'), () =>
-    expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }),
-  );
-}, 60_000);
+test(
+  "a script's lock keeps both servers unchanged, and a change waits for the lock of a crash to expire",
+  { tags: ['long'] },
+  async () => {
+    const pair = await ApplyHarness.start();
+    await pair.edit('primary', QUEUE);
+    const lock = `${pair.path('secondary')}.lock`;
+    await withEditLock(pair.path('secondary'), async () =>
+      expect(await pair.apply('primary')).toMatchObject({ code: 'LS_PROFILE_LOCKED' }),
+    );
+    expect(queuesOf(pair)).toEqual([[], []]);
+    await mkdir(lock);
+    expect(await pair.apply('primary')).toMatchObject({ kind: 'done' });
+    await expect(rmdir(lock)).rejects.toMatchObject({ code: 'ENOENT' });
+    await withEditLock(pair.path('secondary'), () =>
+      expect(mkdir(lock)).rejects.toMatchObject({ code: 'EEXIST' }),
+    );
+  },
+);
 
 test('if the second file can not be written, the first has its former text again', async () => {
   const pair = await ApplyHarness.start();

@@ -42,37 +42,38 @@ test('one apply changes the secret in both servers, the witness and all four fil
   expect(JSON.stringify([plan, pair.events, pair.histories])).not.toContain('secret-of-the-tests');
 });
 
-test.each(SERVERS)(
-  'the %s is killed at each step, and the pair can go on',
-  { timeout: 300_000 },
-  async (victim) => {
-    for (let at = 0; ; at += 1) {
-      const pair = await ApplyHarness.start();
-      await writeSecret(pair, 'primary');
-      const plan = await pair.plan('primary');
-      const steps: string[] = [];
-      pair.onStep = (step) => {
-        if (steps.push(step) === at + 1) pair.kill(victim);
-      };
-      await pair.confirm('primary', plan);
-      pair.onStep = () => undefined;
-      if (steps.length <= at) return expect(at).toBeGreaterThan(30);
-      // Until the first round has written it, the file has the operator's edit.
-      if (!steps.slice(0, at + 1).includes('primary written'))
-        await writeSecret(pair, 'primary', `secret: ${SECRET}`);
-      await pair.restart(victim);
-      const all = [pair.witness, ...SERVERS.map((server) => pair.profile(server).pair)];
-      const where = `${steps[at]} (${at}): ${JSON.stringify(all)}`;
-      expect(
-        all.every((a) => all.every((b) => acceptEachOther(a, b))),
-        where,
-      ).toBe(true);
-      await writeSecret(pair, 'primary');
-      expect(await pair.apply('primary'), where).toMatchObject({ kind: 'done' });
-      expectOnly(pair, NEW);
-    }
-  },
-);
+for (const victim of SERVERS)
+  test(
+    `the ${victim} is killed at each step, and the pair can go on`,
+    { timeout: 300_000, tags: victim === 'primary' ? [] : ['long'] },
+    async () => {
+      for (let at = 0; ; at += 1) {
+        const pair = await ApplyHarness.start();
+        await writeSecret(pair, 'primary');
+        const plan = await pair.plan('primary');
+        const steps: string[] = [];
+        pair.onStep = (step) => {
+          if (steps.push(step) === at + 1) pair.kill(victim);
+        };
+        await pair.confirm('primary', plan);
+        pair.onStep = () => undefined;
+        if (steps.length <= at) return expect(at).toBeGreaterThan(30);
+        // Until the first round has written it, the file has the operator's edit.
+        if (!steps.slice(0, at + 1).includes('primary written'))
+          await writeSecret(pair, 'primary', `secret: ${SECRET}`);
+        await pair.restart(victim);
+        const all = [pair.witness, ...SERVERS.map((server) => pair.profile(server).pair)];
+        const where = `${steps[at]} (${at}): ${JSON.stringify(all)}`;
+        expect(
+          all.every((a) => all.every((b) => acceptEachOther(a, b))),
+          where,
+        ).toBe(true);
+        await writeSecret(pair, 'primary');
+        expect(await pair.apply('primary'), where).toMatchObject({ kind: 'done' });
+        expectOnly(pair, NEW);
+      }
+    },
+  );
 
 test('the old secret stays accepted for as long as the profile names it, and the status says so', async () => {
   const pair = await ApplyHarness.start();

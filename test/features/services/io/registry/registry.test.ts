@@ -163,50 +163,56 @@ const overEach = async (isTrueOf: (database: Database) => Promise<void>): Promis
     if (one.status === 'rejected') throw new Error(`over ${DATABASE_KINDS[place]}`, { cause: one.reason });
 };
 
-test('each service runs on exactly one of five servers: through frozen owners, a silent database and one that is restored', () =>
-  overEach(async (database) => {
-    const members = new Members(database);
-    for (const name of ['a', 'b', 'c', 'd', 'e']) members.start(name);
-    await members.until('all run', () => members.running.size === SERVICES.length);
+test(
+  'each service runs on exactly one of five servers: through frozen owners, a silent database and one that is restored',
+  { tags: ['long'] },
+  () =>
+    overEach(async (database) => {
+      const members = new Members(database);
+      for (const name of ['a', 'b', 'c', 'd', 'e']) members.start(name);
+      await members.until('all run', () => members.running.size === SERVICES.length);
 
-    // The first member keeps it. Then the owner of the first service freezes.
-    const [owner = '', ...others] = members.owners;
-    await members.freeze(owner);
-    await members.until(
-      'another owner',
-      () => members.running.size === SERVICES.length && !members.owners.includes(owner),
-    );
-    expect(members.owners.slice(1)).toEqual(others.map((one) => (one === owner ? expect.any(String) : one)));
+      // The first member keeps it. Then the owner of the first service freezes.
+      const [owner = '', ...others] = members.owners;
+      await members.freeze(owner);
+      await members.until(
+        'another owner',
+        () => members.running.size === SERVICES.length && !members.owners.includes(owner),
+      );
+      expect(members.owners.slice(1)).toEqual(
+        others.map((one) => (one === owner ? expect.any(String) : one)),
+      );
 
-    // If this lasts less than a lease, nothing moves.
-    const before = members.owners;
-    database.freeze();
-    await new Promise((settle) => setTimeout(settle, LEASE_MS / 3));
-    database.thaw();
-    await new Promise((settle) => setTimeout(settle, LEASE_MS));
-    expect(members.owners).toEqual(before);
+      // If this lasts less than a lease, nothing moves.
+      const before = members.owners;
+      database.freeze();
+      await new Promise((settle) => setTimeout(settle, LEASE_MS / 3));
+      database.thaw();
+      await new Promise((settle) => setTimeout(settle, LEASE_MS));
+      expect(members.owners).toEqual(before);
 
-    // If it lasts longer, all of them stop, because each could be the only one that is cut off. Then each
-    // runs once again.
-    database.freeze();
-    await members.until('none runs', () => members.running.size === 0);
-    database.thaw();
-    await members.until('all run again', () => members.running.size === SERVICES.length);
+      // If it lasts longer, all of them stop, because each could be the only one that is cut off. Then each
+      // runs once again.
+      database.freeze();
+      await members.until('none runs', () => members.running.size === 0);
+      database.thaw();
+      await members.until('all run again', () => members.running.size === SERVICES.length);
 
-    // A database from yesterday does not know today's owners and tokens.
-    await database.run(
-      'update service_status set token = 5, beats = 1, server_registry_id = null, lease_until = null',
-    );
-    const turns = members.turns.length;
-    await members.until(
-      'all were taken anew',
-      () => members.turns.length >= turns + SERVICES.length && members.running.size === SERVICES.length,
-    );
+      // A database from yesterday does not know today's owners and tokens.
+      await database.run(
+        'update service_status set token = 5, beats = 1, server_registry_id = null, lease_until = null',
+      );
+      const turns = members.turns.length;
+      await members.until(
+        'all were taken anew',
+        () => members.turns.length >= turns + SERVICES.length && members.running.size === SERVICES.length,
+      );
 
-    members.checkTurns();
-    const rows = await database.run('select name, is_active from server_registry order by name');
-    expect(rows).toMatchObject([...'abcde'].map((name) => ({ name, is_active: name === owner ? 0 : 1 })));
-  }));
+      members.checkTurns();
+      const rows = await database.run('select name, is_active from server_registry order by name');
+      expect(rows).toMatchObject([...'abcde'].map((name) => ({ name, is_active: name === owner ? 0 : 1 })));
+    }),
+);
 
 test(
   'what an owner sends is lost, and its connection seems to stand: another takes what it had, and it comes back by a new connection',
