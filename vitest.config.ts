@@ -37,13 +37,13 @@ const tags = [
 
 const sharesProcesses = ['standard', 'slow'].includes(process.env['TEST_SUITE'] ?? '');
 
-/** Files that replace modules or globals, or otherwise need a process of their own. */
+/** Files that replace modules or globals, import `.tsx` files, or otherwise need a process of their own. */
 const ISOLATED = [
   'test/web/*.test.ts',
   'test/io/{ldap/host-addresses,net/many-certificates,platform/contract,side-process/side-process,store/free-list}.test.ts',
   'test/cli/{commands,decide-auto,queue-texts}.test.ts',
   'test/features/forwards/io/silent-name-server.test.ts',
-  'test/server/{operators/access-batch,queues/history-file,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
+  'test/server/{api/amqp-clients,operators/access-batch,queues/history-file,warm-up/warm-up,web/addresses,web/web-server}.test.ts',
 ];
 
 /** The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine. */
@@ -57,8 +57,8 @@ const project = (
     testTimeout: 120_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
-    // Otherwise, each project compiles the sources again.
-    fsModuleCache: true,
+    // Node loads the sources itself, which takes a quarter less time than with Vite's module runner.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     ...test,
   },
 });
@@ -116,7 +116,11 @@ export default defineConfig({
         exclude: [...configDefaults.exclude, ...ISOLATED, 'test/{io,features/*/io,system,long}/**'],
         isolate: false,
       }),
-      project('isolated', { include: ISOLATED }),
+      project('isolated', {
+        include: ISOLATED,
+        experimental: { viteModuleRunner: true },
+        fsModuleCache: true,
+      }),
       // The same tests for the real and the simulated implementation of each port.
       project('contract', {
         include: ['test/{io,features/*/io}/**/*.test.ts'],
