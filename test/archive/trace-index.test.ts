@@ -1,4 +1,8 @@
-/** The files of the index: their format, their repair, their end, and traces across timelines. Source: docs/internals/archive.md. */
+/**
+ * The files of the index: their format, their repair, their end, and traces across timelines. Source: docs/internals/archive.md.
+ *
+ * @module-tag slow
+ */
 import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
@@ -66,7 +70,7 @@ test('a file returns exactly the rows of each key, in their order, also across b
   await fc.assert(property, { numRuns: 30 });
 });
 
-test('each file is written again if it is missing, cut or damaged', { tags: ['slow'] }, async () => {
+test('each file is written again if it is missing, cut or damaged', async () => {
   const traced = await withOrders(5);
   const all = async () => eventLines(await traced.search({ conditions: { text: 'x' } }));
   const whole = await all();
@@ -100,30 +104,26 @@ test('names the entries that a damaged segment keeps from being indexed', async 
   });
 });
 
-test(
-  'early files stay few, and none remains beside the file that has replaced it',
-  { tags: ['slow'] },
-  async () => {
-    const fixture = await ArchiveFixture.create();
-    const start = await fixture.timeline();
-    const request = { timeline: start, base: start.bases[0], through: 1, scratch: fixture.directory };
-    await withRestoredState(request, async ({ broker, advance }) => {
-      const writer = new IndexWriter(start.path, broker, []);
-      for (let n = 0; n < 60; n += 1) {
-        await fixture.add(2_000 + n);
-        await advance(await fixture.timeline(), Infinity, writer.before);
-        await writer.flush();
-        const { indexes, segments } = await fixture.timeline();
-        expect(indexes.length).toBeLessThanOrEqual(segments.length + 5);
-        expect(indexes.map(({ first }) => first)).toEqual([
-          2,
-          ...indexes.slice(0, -1).map(({ last }) => last + 1),
-        ]);
-        expect(indexes.at(-1).last).toBe(n + 2);
-      }
-    });
-  },
-);
+test('early files stay few, and none remains beside the file that has replaced it', async () => {
+  const fixture = await ArchiveFixture.create();
+  const start = await fixture.timeline();
+  const request = { timeline: start, base: start.bases[0], through: 1, scratch: fixture.directory };
+  await withRestoredState(request, async ({ broker, advance }) => {
+    const writer = new IndexWriter(start.path, broker, []);
+    for (let n = 0; n < 60; n += 1) {
+      await fixture.add(2_000 + n);
+      await advance(await fixture.timeline(), Infinity, writer.before);
+      await writer.flush();
+      const { indexes, segments } = await fixture.timeline();
+      expect(indexes.length).toBeLessThanOrEqual(segments.length + 5);
+      expect(indexes.map(({ first }) => first)).toEqual([
+        2,
+        ...indexes.slice(0, -1).map(({ last }) => last + 1),
+      ]);
+      expect(indexes.at(-1).last).toBe(n + 2);
+    }
+  });
+});
 
 test('a new property is indexed for older messages too', async () => {
   const traced = await withOrders(2);

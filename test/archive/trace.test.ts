@@ -1,4 +1,8 @@
-/** What a trace says about the messages of each protocol. Source: docs/operate/trace.md. */
+/**
+ * What a trace says about the messages of each protocol. Source: docs/operate/trace.md.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test, vi } from 'vitest';
 import { traceLines } from '../../src/cli/archive/trace-lines.ts';
 import { ACCEPTED, amqpError, RELEASED } from '../../src/core/amqp/index.ts';

@@ -1,6 +1,8 @@
 /**
  * The scenarios can fail: if a clause is left out, the run for that clause breaks a guarantee. Source:
  * REASONS.md.
+ *
+ * @module-tag slow
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,8 @@
-/** The files for a new machine: what they carry, what they never carry, and which machines are refused. */
+/**
+ * The files for a new machine: what they carry, what they never carry, and which machines are refused.
+ *
+ * @module-tag slow
+ */
 import { X509Certificate } from 'node:crypto';
 import { appendFile, chown, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -56,44 +60,40 @@ async function survivor({ hasKey = true, clients = '10.0.0.1 10.0.0.2', chosen =
   return { old, fresh, key, plan, certificate, leaveOldCopy };
 }
 
-test(
-  'a new machine gets its addresses, its interface, a certificate and the files of its profile, but not ca.key',
-  { tags: ['slow'] },
-  async () => {
-    const { old, fresh, key, plan, certificate } = await survivor({ clients: '192.168.1.11 192.168.1.12' });
-    await writeFile(join(old.directory, 'mail.password'), 'for mail');
-    const mail = `mail: { passwordFile: ${old.directory}/mail.password, caFile: /nowhere/mail.crt } # kept\n`;
-    await appendFile(join(old.directory, 'primary/peer.yaml'), mail);
-    const { replacement, sendsKey } = await plan({ address: '10.0.0.3', clientAddress: '192.168.1.13' });
-    expect([sendsKey, JSON.stringify(replacement).includes(key.split('\n')[1] ?? '')]).toEqual([true, false]);
-    await expect(planNewMachine(replacement, fresh, machineAt('10.0.0.1'))).rejects.toThrow(
-      /10\.0\.0\.3.*--address/,
-    );
-    const { files, missing } = await planNewMachine(replacement, fresh, machineAt('10.0.0.3', 'ens3'));
-    await writeNewFiles(files, fresh);
-    const fileOf = (server: string): string => join(fresh.directory, server, 'peer.yaml');
-    const request = { home: fresh.home, purpose: 'look' } as const;
-    expect(await pairIssues(fileOf, request)).toEqual([]);
-    expect(
-      await loadProfile({ ...request, file: fileOf('primary'), server: 'primary', sets: [] }),
-    ).toMatchObject({
-      backchannel: { host: '10.0.0.3' },
-      admin: { host: '10.0.0.3' },
-      addresses: { site: { interface: 'ens3' } },
-      mail: { passwordFile: join(fresh.directory, 'mail.password') },
-    });
-    expect(await readFile(fileOf('primary'), 'utf8')).toContain('# kept');
-    expect(files).toContainEqual({
-      path: join(fresh.directory, 'mail.password'),
-      text: 'for mail',
-      mode: 0o600,
-    });
-    expect(missing).toEqual(['/nowhere/mail.crt']);
-    const issued = await certificate();
-    for (const host of ['10.0.0.3', '192.168.1.13', '10.0.0.10']) expect(issued.checkIP(host)).toBe(host);
-    await expect(plan({ address: '10.0.0.2' })).rejects.toThrow('10.0.0.2 is the address of the secondary');
-  },
-);
+test('a new machine gets its addresses, its interface, a certificate and the files of its profile, but not ca.key', async () => {
+  const { old, fresh, key, plan, certificate } = await survivor({ clients: '192.168.1.11 192.168.1.12' });
+  await writeFile(join(old.directory, 'mail.password'), 'for mail');
+  const mail = `mail: { passwordFile: ${old.directory}/mail.password, caFile: /nowhere/mail.crt } # kept\n`;
+  await appendFile(join(old.directory, 'primary/peer.yaml'), mail);
+  const { replacement, sendsKey } = await plan({ address: '10.0.0.3', clientAddress: '192.168.1.13' });
+  expect([sendsKey, JSON.stringify(replacement).includes(key.split('\n')[1] ?? '')]).toEqual([true, false]);
+  await expect(planNewMachine(replacement, fresh, machineAt('10.0.0.1'))).rejects.toThrow(
+    /10\.0\.0\.3.*--address/,
+  );
+  const { files, missing } = await planNewMachine(replacement, fresh, machineAt('10.0.0.3', 'ens3'));
+  await writeNewFiles(files, fresh);
+  const fileOf = (server: string): string => join(fresh.directory, server, 'peer.yaml');
+  const request = { home: fresh.home, purpose: 'look' } as const;
+  expect(await pairIssues(fileOf, request)).toEqual([]);
+  expect(
+    await loadProfile({ ...request, file: fileOf('primary'), server: 'primary', sets: [] }),
+  ).toMatchObject({
+    backchannel: { host: '10.0.0.3' },
+    admin: { host: '10.0.0.3' },
+    addresses: { site: { interface: 'ens3' } },
+    mail: { passwordFile: join(fresh.directory, 'mail.password') },
+  });
+  expect(await readFile(fileOf('primary'), 'utf8')).toContain('# kept');
+  expect(files).toContainEqual({
+    path: join(fresh.directory, 'mail.password'),
+    text: 'for mail',
+    mode: 0o600,
+  });
+  expect(missing).toEqual(['/nowhere/mail.crt']);
+  const issued = await certificate();
+  for (const host of ['10.0.0.3', '192.168.1.13', '10.0.0.10']) expect(issued.checkIP(host)).toBe(host);
+  await expect(plan({ address: '10.0.0.2' })).rejects.toThrow('10.0.0.2 is the address of the secondary');
+});
 
 test("without ca.key, the new machine gets the survivor's certificate if that covers its address", async () => {
   const { old, fresh, plan, certificate } = await survivor({ hasKey: false });

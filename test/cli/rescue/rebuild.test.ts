@@ -1,4 +1,8 @@
-/** What a backup with profiles contains, and what `lockstep rebuild` does with the files that it finds. */
+/**
+ * What a backup with profiles contains, and what `lockstep rebuild` does with the files that it finds.
+ *
+ * @module-tag slow
+ */
 import { existsSync } from 'node:fs';
 import { appendFile, mkdir, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** The check of a state finds each change that matters, and nothing else. Source: PROTOCOL.md §2 Repair. */
+/**
+ * The check of a state finds each change that matters, and nothing else. Source: PROTOCOL.md §2 Repair.
+ *
+ * @module-tag slow
+ */
 import { writeFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** What is on its way to clients has one budget. Source: docs/reference/limits.md, "Memory for clients". */
+/**
+ * What is on its way to clients has one budget. Source: docs/reference/limits.md, "Memory for clients".
+ *
+ * @module-tag slow
+ */
 import { expect, test, vi } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { ConsumerAccount } from '../../../src/runtime/connections/delivery/consumer-account.ts';
@@ -174,24 +178,20 @@ test.each([
   },
 );
 
-test(
-  'searches for retained messages count, and find all of them with a small share',
-  { tags: ['slow'] },
-  async () => {
-    const { server, use } = await serving(400_000);
-    for (const n of numbers(3_000))
-      server.proposals.propose(publishOp(`r/${n}`, 'x', { isRetained: true }), null);
-    server.proposals.commit();
-    const clients = numbers(20).map((n) => v5.connected(server, `c${n}`));
-    const searches = vi.spyOn(server.broker, 'retainedAddresses');
-    for (const client of clients) client.send(v5.subscribe(1, 'r/#', { qos: 0 }));
-    server.proposals.commit();
-    expect(use().bytes).toBeGreaterThan(20 * 500 * 8);
-    await server.clock.runUntil(() => false, 5_000);
-    expect([searches.mock.calls[0][2], searches.mock.calls[19][2]]).toEqual([12_500, 625]);
-    expect([clients.map(messagesOf), use().bytes]).toEqual([clients.map(() => 3_000), 0]);
-  },
-);
+test('searches for retained messages count, and find all of them with a small share', async () => {
+  const { server, use } = await serving(400_000);
+  for (const n of numbers(3_000))
+    server.proposals.propose(publishOp(`r/${n}`, 'x', { isRetained: true }), null);
+  server.proposals.commit();
+  const clients = numbers(20).map((n) => v5.connected(server, `c${n}`));
+  const searches = vi.spyOn(server.broker, 'retainedAddresses');
+  for (const client of clients) client.send(v5.subscribe(1, 'r/#', { qos: 0 }));
+  server.proposals.commit();
+  expect(use().bytes).toBeGreaterThan(20 * 500 * 8);
+  await server.clock.runUntil(() => false, 5_000);
+  expect([searches.mock.calls[0][2], searches.mock.calls[19][2]]).toEqual([12_500, 625]);
+  expect([clients.map(messagesOf), use().bytes]).toEqual([clients.map(() => 3_000), 0]);
+});
 
 test('a pull on an idle server does not find its queue empty because of a message that was sent already', async () => {
   const pair = await AmqpPair.start({ deliveryBytesMax: BUDGET });

@@ -1,4 +1,8 @@
-/** What happens at the limit of each kind of backlog. Source: docs/operate/recovery.md, "A backlog is full". */
+/**
+ * What happens at the limit of each kind of backlog. Source: docs/operate/recovery.md, "A backlog is full".
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { amqpSource } from '../../../src/core/amqp/index.ts';
 import {
@@ -75,7 +79,7 @@ test('a problem names the session and the time that is left, and then the refusa
   expect(await sendUpTo(pair, 5, 'other')).toBe(5);
 });
 
-test('forgotten backlogs leave space for a subscriber that is connected', { tags: ['slow'] }, async () => {
+test('forgotten backlogs leave space for a subscriber that is connected', async () => {
   const pair = await AmqpPair.start();
   await limitDisks(pair, 2_000);
   for (const name of 'abcdefg') {
@@ -125,22 +129,18 @@ test('the smaller disk decides even after a restart without its server, and whil
   expect(share()).toBe(2);
 });
 
-test(
-  'with dropOldest, a session loses its oldest messages at its share, and publishers go on',
-  { tags: ['slow'] },
-  async () => {
-    const pair = await AmqpPair.start({ mqtt: { ...defaultMqtt, queueWhenFull: 'dropOldest' } });
-    const length = await withAbsentDevice(pair);
-    await limitDisks(pair, 1_000);
-    for (let round = 0; round < 20; round += 1) {
-      expect(await sendUpTo(pair, 30)).toBe(30);
-      await pair.run(3_000);
-    }
-    expect(length()).toBeGreaterThan(250);
-    expect(length()).toBeLessThan(380);
-    expect(pair.server.broker.clientDrops.of('full').messages).toBe(600 - length());
-  },
-);
+test('with dropOldest, a session loses its oldest messages at its share, and publishers go on', async () => {
+  const pair = await AmqpPair.start({ mqtt: { ...defaultMqtt, queueWhenFull: 'dropOldest' } });
+  const length = await withAbsentDevice(pair);
+  await limitDisks(pair, 1_000);
+  for (let round = 0; round < 20; round += 1) {
+    expect(await sendUpTo(pair, 30)).toBe(30);
+    await pair.run(3_000);
+  }
+  expect(length()).toBeGreaterThan(250);
+  expect(length()).toBeLessThan(380);
+  expect(pair.server.broker.clientDrops.of('full').messages).toBe(600 - length());
+});
 
 test('a lower limit applies to an absent client at once, removes nothing, and lets a will pass', async () => {
   const pair = await AmqpPair.start();

@@ -1,4 +1,8 @@
-/** Transactions and duplicate detection. Source: docs/QUEUES.md; docs/operate/upgrade.md. */
+/**
+ * Transactions and duplicate detection. Source: docs/QUEUES.md; docs/operate/upgrade.md.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test, vi } from 'vitest';
 import type { CheckpointTracker } from '../../../src/core/broker/checkpoint/checkpoint-tracker.ts';
 import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';

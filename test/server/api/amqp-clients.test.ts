@@ -1,4 +1,8 @@
-/** How operators see, disconnect and end AMQP clients and their durable subscriptions. */
+/**
+ * How operators see, disconnect and end AMQP clients and their durable subscriptions.
+ *
+ * @module-tag slow
+ */
 import { Command } from 'commander';
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';

@@ -1,4 +1,8 @@
-/** Who may use the port of the web console, and for how long. */
+/**
+ * Who may use the port of the web console, and for how long.
+ *
+ * @module-tag slow
+ */
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -1,4 +1,8 @@
-/** Forwards that are added, changed and removed while the servers run. Source: docs/features/forwards.md. */
+/**
+ * Forwards that are added, changed and removed while the servers run. Source: docs/features/forwards.md.
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import type { BatchDestination } from '../../../../src/features/forwards/ports.ts';
 import { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';
@@ -195,21 +199,17 @@ test('a pause that is committed during a change holds for the new settings', asy
   expect([b.published, pair.waiting()]).toEqual([[], 3]);
 });
 
-test(
-  'a changed forward sends none of the messages that an operator is skipping',
-  { tags: ['slow'] },
-  async () => {
-    const { clock, pair, a, b, until } = await site({ far: to('mqtt://a') });
-    a.isFrozen = true;
-    publishAll(pair, numbered(12_000));
-    await clock.run(100);
-    pair.commitMs = 50;
-    const skipped = pair.skip('far', { count: 11_999 });
-    await until(Promise.all([skipped, pair.apply({ far: to('mqtt://b') })]));
-    await clock.run(2_000);
-    expect(b.published).toEqual(numbered(1, 11_999));
-  },
-);
+test('a changed forward sends none of the messages that an operator is skipping', async () => {
+  const { clock, pair, a, b, until } = await site({ far: to('mqtt://a') });
+  a.isFrozen = true;
+  publishAll(pair, numbered(12_000));
+  await clock.run(100);
+  pair.commitMs = 50;
+  const skipped = pair.skip('far', { count: 11_999 });
+  await until(Promise.all([skipped, pair.apply({ far: to('mqtt://b') })]));
+  await clock.run(2_000);
+  expect(b.published).toEqual(numbered(1, 11_999));
+});
 
 test('the messages of a removed forward can be skipped before it is added again', async () => {
   const { clock, pair, a, apply, until } = await site({ far: to('mqtt://a') });

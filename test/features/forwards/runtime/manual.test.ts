@@ -1,6 +1,8 @@
 /**
  * The examples in docs/features/forwards.md. They are valid, and those for clouds follow the rules of these
  * services: a mock of each, based on its manual, closes the connection or stays silent as the service does.
+ *
+ * @module-tag slow
  */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** The frames that Qpid JMS 2.10.0 sends, replayed against a pair: one section for each of its traces T1 to T8. */
+/**
+ * The frames that Qpid JMS 2.10.0 sends, replayed against a pair: one section for each of its traces T1 to T8.
+ *
+ * @module-tag slow
+ */
 import rhea from 'rhea';
 import { describe, expect, test } from 'vitest';
 import { amqp, amqpTarget, RELEASED, type AmqpSource } from '../../../../src/core/amqp/index.ts';

@@ -1,4 +1,8 @@
-/** Non-persistent messages that go to a waiting consumer without a commit. Source: docs/reference/queues.md, "Direct delivery". */
+/**
+ * Non-persistent messages that go to a waiting consumer without a commit. Source: docs/reference/queues.md, "Direct delivery".
+ *
+ * @module-tag slow
+ */
 import { expect, test } from 'vitest';
 import { ACK } from '../../../../src/core/openwire/index.ts';
 import { splitAddress } from '../../../../src/core/translation/index.ts';
@@ -71,31 +75,27 @@ test('a burst keeps its order if its consumer leaves', async () => {
   expect((await readAll()).texts.map((text) => text[0])).toEqual(texts);
 });
 
-test(
-  'whenever its consumer acknowledges, rejects or is lost, the message ends as a stored one does',
-  { tags: ['slow'] },
-  async () => {
-    for (const outcome of ['acknowledged', 'rejected', 'lost'])
-      for (let waitMs = 92; waitMs < 116; waitMs += 3) {
-        const { pair, consumer, send, readAll } = await waitingConsumer();
-        send('a');
-        while (consumer.messages.length === 0) await pair.run(1);
-        await pair.run(waitMs === 92 ? 0 : waitMs);
-        if (outcome === 'lost') consumer.socket.close();
-        else
-          consumer.write(
-            consumer.ack(consumer.messages, outcome === 'rejected' ? { ackType: ACK.poison } : {}),
-          );
-        await pair.run(1_000);
-        await pair.takeOver('crash');
-        const again = (await readAll()).messages.map(({ redeliveryCounter }) => redeliveryCounter);
-        expect([again, pair.lengthOf('DLQ.q') ?? 0], `${outcome} after ${waitMs} ms`).toEqual([
-          outcome === 'lost' ? [1] : [],
-          outcome === 'rejected' ? 1 : 0,
-        ]);
-      }
-  },
-);
+test('whenever its consumer acknowledges, rejects or is lost, the message ends as a stored one does', async () => {
+  for (const outcome of ['acknowledged', 'rejected', 'lost'])
+    for (let waitMs = 92; waitMs < 116; waitMs += 3) {
+      const { pair, consumer, send, readAll } = await waitingConsumer();
+      send('a');
+      while (consumer.messages.length === 0) await pair.run(1);
+      await pair.run(waitMs === 92 ? 0 : waitMs);
+      if (outcome === 'lost') consumer.socket.close();
+      else
+        consumer.write(
+          consumer.ack(consumer.messages, outcome === 'rejected' ? { ackType: ACK.poison } : {}),
+        );
+      await pair.run(1_000);
+      await pair.takeOver('crash');
+      const again = (await readAll()).messages.map(({ redeliveryCounter }) => redeliveryCounter);
+      expect([again, pair.lengthOf('DLQ.q') ?? 0], `${outcome} after ${waitMs} ms`).toEqual([
+        outcome === 'lost' ? [1] : [],
+        outcome === 'rejected' ? 1 : 0,
+      ]);
+    }
+});
 
 test.each([
   ['switchover', 0, ['a*']],

@@ -1,4 +1,8 @@
-/** Consumers of OpenWire, whose client redelivers by itself. Source: docs/clients/openwire.md. */
+/**
+ * Consumers of OpenWire, whose client redelivers by itself. Source: docs/clients/openwire.md.
+ *
+ * @module-tag slow
+ */
 import { describe, expect, test } from 'vitest';
 import { decodeEntries } from '../../../../src/core/openwire/primitives.ts';
 import { plainQueue, queuesFrom } from '../../../../src/runtime/queues/stored-settings.ts';
