@@ -186,17 +186,13 @@ for (const { hasFaults, tags } of FORMS)
       );
     });
 
-    test(
-      'a restart runs the version that is installed, also on the way back',
-      { tags: ['long'] },
-      async () => {
-        for (const version of ['2.0.0', '1.0.0'] as const) {
-          await install(version);
-          await machine.runOrThrow('lockstep restart');
-          expect(await running()).toEqual([version, '1.0.0']);
-        }
-      },
-    );
+    test('a restart runs the version that is installed, also on the way back', async () => {
+      for (const version of ['2.0.0', '1.0.0'] as const) {
+        await install(version);
+        await machine.runOrThrow('lockstep restart');
+        expect(await running()).toEqual([version, '1.0.0']);
+      }
+    });
 
     test('it is not removed while a server runs; profiles outlive its removal, and stores a purge', async () => {
       const refused = await machine.run('dpkg -r lockstep');

@@ -52,48 +52,42 @@ test.each([
   expect(['new', '../new'].filter((name) => existsSync(inPair(a, name, '')))).toEqual([]);
 });
 
-test(
-  'two pairs use one share, and commands, consoles and alerts stay with their pair',
-  { tags: ['long'] },
-  async () => {
-    await b.init('--from', inPair(a, 'line-2', 'for-secondary.yaml'));
-    const [script, alert] = [join(root, 'alert.sh'), join(root, 'alert')];
-    await writeFile(script, `#!/bin/sh\necho "$LOCKSTEP_INSTANCE: $LOCKSTEP_WHY" >${alert}\n`, {
-      mode: 0o755,
-    });
-    for (const [login, server] of [
-      [a, 'primary'],
-      [b, 'secondary'],
-    ] as const)
-      await appendFile(
-        inPair(login, 'line-2', `${server}/peer.yaml`),
-        `triggers: { orders: { on: order, atMostEvery: 0, when: { order: switchover }, script: [${script}] } }\n`,
-      );
-    const [, , ...further] = [[], ['--pair', 'line-2']].flatMap((words) => [
-      a.serve('primary', ...words),
-      b.serve('secondary', ...words),
-    ]);
-    await Promise.all([
-      a.lockstep('wait', 'protected', '--for', '5m'),
-      b.lockstep('--pair', 'line-2', 'wait', 'protected', '--for', '5m'),
-    ]);
-
-    await a.lockstep('user', 'add', 'ann', '--generate');
-    expect(await b.lockstep('user', 'list')).toContain('ann');
-    expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toMatch(/^0 /);
-    expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toContain(
-      'use lockstep --pair line-2 user passwd',
+test('two pairs use one share, and commands, consoles and alerts stay with their pair', async () => {
+  await b.init('--from', inPair(a, 'line-2', 'for-secondary.yaml'));
+  const [script, alert] = [join(root, 'alert.sh'), join(root, 'alert')];
+  await writeFile(script, `#!/bin/sh\necho "$LOCKSTEP_INSTANCE: $LOCKSTEP_WHY" >${alert}\n`, { mode: 0o755 });
+  for (const [login, server] of [
+    [a, 'primary'],
+    [b, 'secondary'],
+  ] as const)
+    await appendFile(
+      inPair(login, 'line-2', `${server}/peer.yaml`),
+      `triggers: { orders: { on: order, atMostEvery: 0, when: { order: switchover }, script: [${script}] } }\n`,
     );
+  const [, , ...further] = [[], ['--pair', 'line-2']].flatMap((words) => [
+    a.serve('primary', ...words),
+    b.serve('secondary', ...words),
+  ]);
+  await Promise.all([
+    a.lockstep('wait', 'protected', '--for', '5m'),
+    b.lockstep('--pair', 'line-2', 'wait', 'protected', '--for', '5m'),
+  ]);
 
-    await a.script('switchover', '--pair', 'line-2');
-    await b.lockstep('wait', 'protected', '--pair', 'line-2', '--for', '5m');
-    await a.lockstep('switchover', '--pair', 'line-2', '--why', 'see lockstep log');
-    const hint = 'see lockstep --pair line-2 log';
-    await Promise.any(further.map((server) => server.line(new RegExp(hint))));
-    await expect.poll(() => readFile(alert, 'utf8').catch(() => '')).toBe(`line-2: ${hint}\n`);
-    expect(await a.lockstep('log', '--orders')).not.toContain('switchover');
-  },
-);
+  await a.lockstep('user', 'add', 'ann', '--generate');
+  expect(await b.lockstep('user', 'list')).toContain('ann');
+  expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toMatch(/^0 /);
+  expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toContain(
+    'use lockstep --pair line-2 user passwd',
+  );
+
+  await a.script('switchover', '--pair', 'line-2');
+  await b.lockstep('wait', 'protected', '--pair', 'line-2', '--for', '5m');
+  await a.lockstep('switchover', '--pair', 'line-2', '--why', 'see lockstep log');
+  const hint = 'see lockstep --pair line-2 log';
+  await Promise.any(further.map((server) => server.line(new RegExp(hint))));
+  await expect.poll(() => readFile(alert, 'utf8').catch(() => '')).toBe(`line-2: ${hint}\n`);
+  expect(await a.lockstep('log', '--orders')).not.toContain('switchover');
+});
 
 test('doctor finds a client port that two pairs use', async () => {
   const file = inPair(a, 'line-3', 'primary/peer.yaml');

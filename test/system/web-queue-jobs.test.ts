@@ -203,50 +203,46 @@ test('the terminal lists the connected AMQP clients with their users', async () 
   );
 });
 
-test(
-  'a search stops and goes on, and a move leaves held messages and stops at a full queue',
-  { tags: ['long'] },
-  async () => {
-    const page = await opened('ORDERS.NEW');
-    const messages = card(page, 'Messages');
-    await find(messages, 'selector', 'region = ');
-    await messages
-      .getByRole('status')
-      .getByText(/selector/i)
-      .waitFor();
-    const release = await holdSteps(page);
-    await find(messages, 'selector', "region = 'north'");
-    await messages.getByRole('progressbar').waitFor();
-    await button(messages, 'Stop').click();
-    release();
-    await messages.getByText('You have stopped it.').waitFor();
-    await button(messages, 'Find').click();
-    await messages.getByText(/Found 50 .* among the first 9,801 messages/).waitFor();
-    await button(messages, 'Search further').click();
-    await messages.getByText(/Found 100 .* starts with match 51/).waitFor();
-    await transfer(messages, 'Move all matches …', 'SMALL', 'Move 125 messages');
-    await page
-      .getByRole('dialog')
-      .getByText(/10 messages were moved to SMALL\. Consumers hold 3 .* is full/)
-      .waitFor();
-    await button(page, 'Move 112 messages').waitFor();
-    await inspect(page, 'full');
-    await page.getByLabel('To the queue').fill('DLQ.ORDERS.NEW');
-    await button(page, 'Move 112 messages').click();
+test('a search stops and goes on, and a move leaves held messages and stops at a full queue', async () => {
+  const page = await opened('ORDERS.NEW');
+  const messages = card(page, 'Messages');
+  await find(messages, 'selector', 'region = ');
+  await messages
+    .getByRole('status')
+    .getByText(/selector/i)
+    .waitFor();
+  const release = await holdSteps(page);
+  await find(messages, 'selector', "region = 'north'");
+  await messages.getByRole('progressbar').waitFor();
+  await button(messages, 'Stop').click();
+  release();
+  await messages.getByText('You have stopped it.').waitFor();
+  await button(messages, 'Find').click();
+  await messages.getByText(/Found 50 .* among the first 9,801 messages/).waitFor();
+  await button(messages, 'Search further').click();
+  await messages.getByText(/Found 100 .* starts with match 51/).waitFor();
+  await transfer(messages, 'Move all matches …', 'SMALL', 'Move 125 messages');
+  await page
+    .getByRole('dialog')
+    .getByText(/10 messages were moved to SMALL\. Consumers hold 3 .* is full/)
+    .waitFor();
+  await button(page, 'Move 112 messages').waitFor();
+  await inspect(page, 'full');
+  await page.getByLabel('To the queue').fill('DLQ.ORDERS.NEW');
+  await button(page, 'Move 112 messages').click();
 
-    const letters = card(page, 'Dead letters');
-    await hasCount(letters, '112 messages');
-    await button(letters, 'Show the messages').click();
-    for (const row of [1, 3]) await rowsIn(letters).nth(row).getByRole('checkbox').check();
-    await inspect(page, 'chosen');
-    await command(letters, 'Delete 2 chosen …', 'Delete 2 dead letters');
-    await hasCount(letters, '110 messages');
-    await find(letters, 'text', 'A-2600');
-    await command(letters, 'Move the match …', 'Move 1 dead letter');
-    await letters.getByText('1 message was moved to ORDERS.NEW.').waitFor();
-    expect([await depthOf('SMALL'), await depthOf('ORDERS.NEW')]).toEqual([10, 24_878]);
-  },
-);
+  const letters = card(page, 'Dead letters');
+  await hasCount(letters, '112 messages');
+  await button(letters, 'Show the messages').click();
+  for (const row of [1, 3]) await rowsIn(letters).nth(row).getByRole('checkbox').check();
+  await inspect(page, 'chosen');
+  await command(letters, 'Delete 2 chosen …', 'Delete 2 dead letters');
+  await hasCount(letters, '110 messages');
+  await find(letters, 'text', 'A-2600');
+  await command(letters, 'Move the match …', 'Move 1 dead letter');
+  await letters.getByText('1 message was moved to ORDERS.NEW.').waitFor();
+  expect([await depthOf('SMALL'), await depthOf('ORDERS.NEW')]).toEqual([10, 24_878]);
+});
 
 test('an export is imported without duplicates, through a stop and a bad line', async () => {
   const page = await opened('ORDERS.NEW');
@@ -316,46 +312,38 @@ test('a durable subscription has the same commands, and a shared one of MQTT its
   await worker.endAsync();
 });
 
-test(
-  'a hung consumer is disconnected, and a pause, the chart and a move go on after the active server freezes',
-  { tags: ['long'] },
-  async () => {
-    const page = await opened('ORDERS.NEW');
-    const [main, messages, dialog] = [
-      page.getByRole('main'),
-      card(page, 'Messages'),
-      page.getByRole('dialog'),
-    ];
-    await command(main, 'Pause …', 'Pause ORDERS.NEW');
-    await command(card(page, 'Consumers'), 'Disconnect …', 'Disconnect');
-    await card(page, 'Consumers').getByText('None is connected.').waitFor();
-    await button(messages, 'Move all …').click();
-    await page.getByLabel('To the queue').fill('ORDERS.ARCHIVE');
-    const [count = 0, archived = 0] = [await depthOf('ORDERS.NEW'), await depthOf('ORDERS.ARCHIVE')];
-    const move = button(page, `Move ${countText(count)} messages`);
-    await move.waitFor();
-    let steps = 0;
-    await page.route('**/queue-messages', (route) => {
-      if (++steps === 2) pair.server('primary').kill('SIGSTOP');
-      return route.fallback();
-    });
-    await move.click();
-    // The other server can take over only when the frozen one has lost its lock.
-    await dialog.getByText('the active server has changed').waitFor({ timeout: 120_000 });
-    pair.server('primary').kill('SIGKILL');
-    await pair.waitForState('secondary', 'STANDALONE');
-    await move.click();
-    await expect
-      .poll(() => messages.innerText(), { timeout: 150_000, interval: 1_000 })
-      .toContain(`${countText(count)} messages were moved`);
-    await hasCount(messages, '0 messages');
-    const { queues } = await pair.client('secondary').get('/declared-queues', { search: 'ARCHIVE' });
-    expect(queues[0]?.messages).toBe(archived + count);
-    await page.getByLabel('Period').selectOption('day');
-    await card(page, 'History').getByText('queued 25,000').waitFor();
-    await page.emulateMedia({ colorScheme: 'dark' });
-    await inspect(page, 'failover');
-    await command(main, 'Resume …', 'Resume ORDERS.NEW');
-    await page.getByText('An operator has paused delivery.').waitFor({ state: 'detached' });
-  },
-);
+test('a hung consumer is disconnected, and a pause, the chart and a move go on after the active server freezes', async () => {
+  const page = await opened('ORDERS.NEW');
+  const [main, messages, dialog] = [page.getByRole('main'), card(page, 'Messages'), page.getByRole('dialog')];
+  await command(main, 'Pause …', 'Pause ORDERS.NEW');
+  await command(card(page, 'Consumers'), 'Disconnect …', 'Disconnect');
+  await card(page, 'Consumers').getByText('None is connected.').waitFor();
+  await button(messages, 'Move all …').click();
+  await page.getByLabel('To the queue').fill('ORDERS.ARCHIVE');
+  const [count = 0, archived = 0] = [await depthOf('ORDERS.NEW'), await depthOf('ORDERS.ARCHIVE')];
+  const move = button(page, `Move ${countText(count)} messages`);
+  await move.waitFor();
+  let steps = 0;
+  await page.route('**/queue-messages', (route) => {
+    if (++steps === 2) pair.server('primary').kill('SIGSTOP');
+    return route.fallback();
+  });
+  await move.click();
+  // The other server can take over only when the frozen one has lost its lock.
+  await dialog.getByText('the active server has changed').waitFor({ timeout: 120_000 });
+  pair.server('primary').kill('SIGKILL');
+  await pair.waitForState('secondary', 'STANDALONE');
+  await move.click();
+  await expect
+    .poll(() => messages.innerText(), { timeout: 150_000, interval: 1_000 })
+    .toContain(`${countText(count)} messages were moved`);
+  await hasCount(messages, '0 messages');
+  const { queues } = await pair.client('secondary').get('/declared-queues', { search: 'ARCHIVE' });
+  expect(queues[0]?.messages).toBe(archived + count);
+  await page.getByLabel('Period').selectOption('day');
+  await card(page, 'History').getByText('queued 25,000').waitFor();
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await inspect(page, 'failover');
+  await command(main, 'Resume …', 'Resume ORDERS.NEW');
+  await page.getByText('An operator has paused delivery.').waitFor({ state: 'detached' });
+});
