@@ -53,7 +53,10 @@ export class Soak {
     this.#stage = stage;
     for (const name of BOTH) {
       stage.pair.serverSettings[name].push(...JOURNAL);
-      stage.pair.hosts[name] = { ...stage.pair.hosts[name], flags: PROBE_FLAGS };
+      const host = stage.pair.hosts[name];
+      // On a busy standby, the warm-up holds 16 files and two stores for up to ten minutes, which looks like a leak.
+      const environment = { ...host.environment, LOCKSTEP_WARM_UP: 'no' };
+      stage.pair.hosts[name] = { ...host, environment, flags: PROBE_FLAGS };
       stage.start(name);
     }
     this.#load = new Load(stage, RATE, 1);
