@@ -9,7 +9,26 @@ import { commandGroup, type Part } from './release.ts';
 
 /** The files whose long tests the release check runs, by its part. The search runs the other long tests. */
 export const LONG_FILES = {
-  releases: ['system/upgrade', 'system/stores'],
+  releases: ['system/upgrade', 'system/stores', 'system/mixed-settings'],
+  features: [
+    'features/services/io/registry/registry',
+    'server/settings/apply',
+    'system/doctor',
+    'system/drill',
+    'system/exchanges',
+    'system/forward-scenarios',
+    'system/late-start',
+    'system/log',
+    'system/openwire',
+    'system/previews',
+    'system/second-site',
+    'system/services',
+    'system/session-queues',
+    'system/standby-readiness',
+    'system/store-damage',
+    'system/temporary-pair',
+    'system/web-changes',
+  ],
   exploration: ['system/exploration'],
   packages: ['system/packages', 'long/arm64', 'long/windows'],
 } as const;
@@ -44,6 +63,7 @@ export function releaseParts(): Part[] {
     part('tests', testGroup('standard')),
     part('tests', testGroup('slow')),
     longTests('releases', lacksForSuite('integration')),
+    longTests('features', lacksForSuite('integration')),
     command('packages', 'npm run package', lacksOfPackages),
     longTests('packages', [...lacksForSuite('long'), ...lacksOfPackages]),
     // The soak and the exploration each need one core.
