@@ -30,7 +30,7 @@ export type SmallSite = Readonly<{
   remote: RemoteMosquitto;
 }>;
 
-/** The line of the forward `cloud` is cut. The forward `near` works. */
+/** The line of the forward `cloud` is cut, and it may drop its oldest messages. The forward `near` works. */
 export async function smallSite(megabytes: number, sets: readonly string[] = []): Promise<SmallSite> {
   const remote = await RemoteMosquitto.create();
   remote.start();
@@ -38,7 +38,7 @@ export async function smallSite(megabytes: number, sets: readonly string[] = [])
   const pair = await freshPair([
     ...['log.file=', ...sets],
     forwardsSetting({
-      cloud: { from: 'orders/plant', to: `mqtt://127.0.0.1:${line.port}` },
+      cloud: { from: 'orders/plant', to: `mqtt://127.0.0.1:${line.port}`, limits: { full: 'dropOldest' } },
       near: { from: 'orders/small', to: remote.address },
     }),
   ]);
