@@ -62,12 +62,12 @@ export function releaseParts(): Part[] {
     command('ci', '.ci/run', lacksRoot('partly')),
     part('tests', testGroup('standard')),
     part('tests', testGroup('slow')),
-    command('packages', 'npm run package', lacksOfPackages),
-    longTests('packages', [...lacksForSuite('long'), ...lacksOfPackages]),
-    // The soak needs one core, and leaves the other to the parts after it.
-    { ...command('soak', 'npm run soak -- --minutes 30'), isBackground: true },
     longTests('releases', lacksForSuite('integration')),
     longTests('features', lacksForSuite('integration')),
+    command('packages', 'npm run package', lacksOfPackages),
+    longTests('packages', [...lacksForSuite('long'), ...lacksOfPackages]),
+    // The soak and the exploration each need one core.
+    { ...command('soak', 'npm run soak -- --minutes 30'), isBackground: true },
     longTests('exploration', []),
   ];
 }
