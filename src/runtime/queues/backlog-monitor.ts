@@ -42,7 +42,11 @@ type Found = Readonly<{
   leftMs: number | null;
 }>;
 
-export type BacklogMonitorDeps = Readonly<{ shares: DiskShares; diskSize: () => number }>;
+export type BacklogMonitorDeps = Readonly<{
+  shares: DiskShares;
+  diskSize: () => number;
+  checkpoint: () => Promise<void>;
+}>;
 
 export class BacklogMonitor implements BrokerPlugin {
   /** The fullest first. */
@@ -211,9 +215,17 @@ export class BacklogMonitor implements BrokerPlugin {
             dropMore();
           },
         );
-      watch.state = hasDropped ? 'dropping' : 'full';
+      if (hasDropped) watch.state = 'dropping';
+      else if (watch.state === 'dropping') void this.#finishDrop(watch);
     };
     dropMore();
+  }
+
+  /** Only a checkpoint frees the space of dropped messages. Before that, the queue would lose the same excess again. */
+  async #finishDrop(watch: Watch): Promise<void> {
+    await this.#deps.checkpoint();
+    this.#deps.shares.update();
+    watch.state = 'full';
   }
 
   #reportOf({ owner, limit, leftMs }: Found): BacklogReport[] {

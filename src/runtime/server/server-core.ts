@@ -436,7 +436,11 @@ export class ServerCore {
         (context) => new BacklogIndexer(context),
         (context) =>
           (late.backlogs = new BacklogMonitor(
-            { shares, diskSize: () => replication.disk?.total ?? 0 },
+            {
+              shares,
+              diskSize: () => replication.disk?.total ?? 0,
+              checkpoint: () => replication.checkpoint(),
+            },
             context,
           )),
         (context) => new DispatchTimer(context),

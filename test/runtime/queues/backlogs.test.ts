@@ -142,6 +142,27 @@ test('with dropOldest, a session loses its oldest messages at its share, and pub
   expect(pair.server.broker.clientDrops.of('full').messages).toBe(600 - length());
 });
 
+test.each([500, 5_000, 20_000])(
+  'with dropOldest, a burst costs only what exceeds the share, with a checkpoint every %i ms',
+  async (intervalMs) => {
+    const checkpoint = { intervalMs, bytesMax: 1e8, freshBytesMax: 1e8, pendingStepsMax: 1e5 };
+    const pair = await AmqpPair.start({
+      mqtt: { ...defaultMqtt, queueWhenFull: 'dropOldest' },
+      checkpoint,
+    });
+    const length = await withAbsentDevice(pair);
+    await limitDisks(pair, 1_000);
+    const publisher = await pair.client('publisher').connect();
+    for (let sent = 0; sent < 600; sent += 1) {
+      publisher.publish(BODY, 't');
+      await pair.run(16);
+    }
+    await pair.run(30_000);
+    expect(length()).toBeGreaterThan(280);
+    expect(length()).toBeLessThan(310);
+  },
+);
+
 test('a lower limit applies to an absent client at once, removes nothing, and lets a will pass', async () => {
   const pair = await AmqpPair.start();
   const length = await withAbsentDevice(pair);

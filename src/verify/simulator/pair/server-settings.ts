@@ -58,6 +58,7 @@ export type SimServerRequest = Readonly<{
   leavesSlowDisk: boolean;
   capacity?: ServerSettings['capacity'];
   deliveryBytesMax?: ServerSettings['deliveryBytesMax'];
+  checkpoint?: ServerSettings['checkpoint'] | undefined;
   /** By default, all clients are anonymous. */
   access?: ServerSettings['access'] | undefined;
   virtualTopicOf?: ServerSettings['virtualTopicOf'];
@@ -85,6 +86,7 @@ export const simSettings = (
     leavesSlowDisk,
     capacity,
     deliveryBytesMax,
+    checkpoint = CHECKPOINT,
   }: SimServerRequest,
   program: SimProgram,
   random: Random,
@@ -107,7 +109,7 @@ export const simSettings = (
   },
   paging: PAGING,
   commitPartCopies: 1,
-  checkpoint: CHECKPOINT,
+  checkpoint,
   storeCheck: { checkInterval: 20_000, checkRate: 1024 * 1024 },
   diskReserve: SIM_DISK_SPACE,
   pair: 'simulated',

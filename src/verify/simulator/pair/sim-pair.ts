@@ -19,7 +19,7 @@ import {
   type AmqpOptions,
   type MqttOptions,
 } from '../../../runtime/connections/index.ts';
-import type { ServerCore } from '../../../runtime/server/index.ts';
+import type { ServerCore, ServerSettings } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from './no-forwarding.ts';
 import { SimNetwork } from '../network/sim-network.ts';
 import { SimShare } from '../share/sim-share.ts';
@@ -52,6 +52,8 @@ export type SimPairOptions = Readonly<{
   capacities?: Partial<Record<ServerName, StateCapacity>>;
   /** The memory for deliveries. Absent: there is no limit. */
   deliveryBytesMax?: number;
+  /** Absent: checkpoints are small and frequent. */
+  checkpoint?: ServerSettings['checkpoint'];
   mqtt: MqttOptions;
   /** Null without an AMQP listener. Clients reach it with `port.connect(events, 'amqp')`. */
   amqp: AmqpOptions | null;
@@ -137,6 +139,7 @@ export class SimPair {
           leavesSlowDisk,
           capacity: options.capacities?.[me],
           deliveryBytesMax: options.deliveryBytesMax,
+          checkpoint: options.checkpoint,
           queues,
           forwards,
         },
