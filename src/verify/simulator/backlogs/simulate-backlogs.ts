@@ -5,6 +5,7 @@
 import { required, SERVERS } from '../../../base/index.ts';
 import { forwardsOption, type Forward } from '../../../features/forwards/options.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
+import type { ServerCore } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from '../pair/no-forwarding.ts';
 import { nothingPlanted } from '../pair/plant.ts';
 import { defaultAmqp, defaultsOf, SimPair } from '../pair/sim-pair.ts';
@@ -20,14 +21,20 @@ const KIB = 1024;
 const LIVE_TOPIC = 'live';
 const ROUNDS_MAX = 200;
 const FAULT_CHANCE = 0.1;
+/** With this part of the smaller capacity, the state only just has space for its copy. On these small disks, one burst can take it there. */
+const STATE_PART_MAX = 0.46;
 
 const never = (): Promise<never> => new Promise(() => undefined);
 const UNREACHABLE: Forwarding = { ...NO_FORWARDING, dial: never, credentials: never };
+
+const spaceOf = (server: ServerCore | null): { capacity: number; used: number } =>
+  required(server?.replication.stateSpace, 'the space on its disk');
 
 class BacklogRun extends ShapeRun {
   readonly #random: SimRandom;
   readonly #acknowledged = new Map(holderEntries.map(([kind]) => [kind, new Array<number>()]));
   #next = 0;
+  #stateMax = Infinity;
 
   constructor(pair: SimPair, random: SimRandom) {
     super(pair, { recipients: 1, messages: 4 + random.below(12), messageBytes: 200 + random.below(2_000) });
@@ -46,6 +53,8 @@ class BacklogRun extends ShapeRun {
     for (const name of SERVERS)
       this.pair.machines[name].disk.limitSpace((1_000 + this.#random.below(1_500)) * KIB);
     await this.wait(3_000);
+    const capacities = SERVERS.map((name) => spaceOf(this.pair.machines[name].server).capacity);
+    this.#stateMax = STATE_PART_MAX * Math.min(...capacities);
     await this.#fill();
     await this.#leaveWill();
     // Unless the journal keeps much, the standby then needs a full synchronisation.
@@ -101,14 +110,15 @@ class BacklogRun extends ShapeRun {
     return count - publisher.unanswered;
   }
 
-  /** A topic whose reader keeps up flows, however full the others are. */
+  /** A topic whose reader keeps up flows, however full the others are, while the state has space for its copy. */
   async #keepPublishing(): Promise<void> {
     const reader = this.mqtt('live reader').subscribe(LIVE_TOPIC);
     await this.until('the live reader has subscribed', () => reader.unanswered === 0);
     for (let n = 1; n <= 100; n += 1) {
-      if ((await this.#send(LIVE_TOPIC, 1)) === 0)
+      if ((await this.#send(LIVE_TOPIC, 1)) === 1)
+        await this.until('the live reader gets its message', () => reader.received.includes(this.#next - 1));
+      else if (spaceOf(this.active).used < this.#stateMax)
         throw new ShapeViolation(OTHERS_FLOW, 'a live topic is refused');
-      await this.until('the live reader gets its message', () => reader.received.includes(this.#next - 1));
     }
     await this.wait(3_000);
     reader.socket.close();
