@@ -59,7 +59,7 @@ export function releaseParts(): Part[] {
     ...lacksOfficialNodes(),
   ];
   return [
-    command('ci', '.ci/run', lacksRoot('partly')),
+    command('ci', '.ci/run --without-slow', lacksRoot('partly')),
     part('tests', testGroup('standard')),
     part('tests', testGroup('slow')),
     longTests('releases', lacksForSuite('integration')),
