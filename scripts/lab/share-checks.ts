@@ -9,8 +9,11 @@ import type { Probe } from './share-probe.ts';
 
 export type ShareCheck = Readonly<{ what: string; ms: number | null; isRight: boolean }>;
 
-/** If the lease of a disconnected machine must expire first, this takes longer. */
-const DELAY_MS = 3_000;
+/**
+ * A write that must wait until the file server frees a disconnected machine's lock takes longer, with the manual's settings.
+ * Samba only waits for about six TCP retransmission timeouts, each of 0.2 to 1 s, before it breaks that machine's lease on a file.
+ */
+const DELAY_MS = 8_000;
 /** For waits that include the start of Node on an emulated machine. */
 const PROGRAM_MS = 180_000;
 
@@ -47,7 +50,7 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
   const locks = await took(other, '/tmp/locks');
   found.push(
     {
-      what: 'a machine that is cut off does not delay writing a block',
+      what: 'a machine that is cut off does not prevent writing a block',
       ms: writes,
       isRight: writes < DELAY_MS,
     },
