@@ -99,10 +99,14 @@ const SLOW_MS = 300_000;
 const UNMOUNT = 'while mountpoint -q /share; do umount /share || sleep 1; done';
 
 /** Emulated machines, disks, lines and shares are slow, so these findings are correct there. */
-const isOfLab = ({ text }: ServerFinding): boolean =>
-  /stores 4 KiB in|has a round trip of|is released .* after its holder dies|^Can't (test|measure) .* too busy/.test(
-    text,
-  );
+const OF_LAB = [
+  /stores 4 KiB in/,
+  /has a round trip of/,
+  /is released .* after its holder dies/,
+  /^Can't (test|measure) .* too busy/,
+  /^The timeouts are too short for these machines/,
+];
+const isOfLab = ({ text }: ServerFinding): boolean => OF_LAB.some((words) => words.test(text));
 
 export type DoctorDeps = Readonly<{
   share: ShareName;
