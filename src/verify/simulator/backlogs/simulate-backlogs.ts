@@ -21,7 +21,7 @@ const KIB = 1024;
 const LIVE_TOPIC = 'live';
 const ROUNDS_MAX = 200;
 const FAULT_CHANCE = 0.1;
-/** With this part of the smaller capacity, the state only just has space for its copy. On these small disks, one burst can take it there. */
+/** The state and its copy only just fit when the state has this part of the smaller disk. One burst can fill these small disks that far. */
 const STATE_PART_MAX = 0.46;
 
 const never = (): Promise<never> => new Promise(() => undefined);
@@ -110,7 +110,7 @@ class BacklogRun extends ShapeRun {
     return count - publisher.unanswered;
   }
 
-  /** A topic whose reader keeps up flows, however full the others are, while the state has space for its copy. */
+  /** Full backlogs must not stop a topic whose reader keeps up, unless the copy of the state would no longer fit. */
   async #keepPublishing(): Promise<void> {
     const reader = this.mqtt('live reader').subscribe(LIVE_TOPIC);
     await this.until('the live reader has subscribed', () => reader.unanswered === 0);
