@@ -68,7 +68,7 @@ function smb(lease: number): FileServer {
     'path = /data/share',
     'read only = no',
   ];
-  const mountOptions = 'vers=3.1.1';
+  const mountOptions = 'vers=3.1.1,nolease';
   return {
     configuration,
     mountOptions,

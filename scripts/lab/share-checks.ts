@@ -11,8 +11,8 @@ export type ShareCheck = Readonly<{ what: string; ms: number | null; isRight: bo
 
 /** If the lease of a disconnected machine must expire first, this takes longer. */
 const DELAY_MS = 3_000;
-/** Samba delays a write while a disconnected reader has the file open: by about six TCP retransmission timeouts of 0.2 to 1 s. */
-const WRITE_DELAY_MS = 8_000;
+/** With the default `timing.keeperTimeout`, a lock keeper gives up a write after this time. */
+const WRITE_MS = 1_000;
 /** For waits that include the start of Node on an emulated machine. */
 const PROGRAM_MS = 180_000;
 
@@ -51,7 +51,7 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
     {
       what: 'a machine that is cut off does not prevent writing a block',
       ms: writes,
-      isRight: writes < WRITE_DELAY_MS,
+      isRight: writes < WRITE_MS,
     },
     { what: 'a machine that is cut off does not block the lock file', ms: locks, isRight: locks < DELAY_MS },
   );
